@@ -1,5 +1,5 @@
 #!/bin/sh
-# Builds the manual into web/dist/docs. A broken link or redirect, or a page that the menu lacks, is an error.
+# Builds the manual into web/dist/docs. A broken link, or a page that the menu lacks, is an error.
 set -eu
 cd "$(dirname "$0")/.."
 PATH="$PWD/.keystone/bin:$PATH"

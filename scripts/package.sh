@@ -32,11 +32,7 @@ install -D -m 644 -t "$tree/usr/share/fish/vendor_completions.d" "$tree/manual/k
 rm -r "$tree/manual"
 install -D -m 644 -t "$tree/usr/lib/systemd/system" deploy/systemd/keystone-*.service
 install -D -m 644 deploy/systemd/sysusers.conf "$tree/usr/lib/sysusers.d/keystone-live.conf"
-install -D -m 644 -t "$doc" docs/*.md docs/redirects.txt CHANGELOG.md web/openapi.json
-# Former pages stay as signposts, because earlier programs and copied settings name them.
-grep '^[^# ]* ' docs/redirects.txt | while read -r from to; do
-    echo "This page has moved to /usr/share/doc/keystone-live/$to" | install -D -m 644 /dev/stdin "$doc/$from"
-done
+install -D -m 644 -t "$doc" docs/*.md CHANGELOG.md web/openapi.json
 install -D -m 644 -t "$doc/examples" deploy/systemd/*.env.example deploy/systemd/srs.service deploy/srs.conf.container deploy/nginx/hls-cache.conf \
     deploy/systemd/haproxy.cfg deploy/systemd/haproxy-https.cfg deploy/turnserver.conf deploy/systemd/keystone.service
 install -D -m 644 -t "$doc/examples/prometheus" deploy/prometheus/rules.yml deploy/prometheus/prometheus.yml

@@ -69,9 +69,6 @@ class Site:
             self.assertRegex(response.location, "^/docs/")
             return self.follow(response.location + separator + anchor)
         self.assertEqual(response.status, 200, address)
-        moves = dict(re.findall(r'<meta name="moved#(.*?)" content="(.*?)">', response.text))
-        if target := moves.get(anchor, moves.get("")):
-            return self.follow(target)
         self.assertIn(f'id="{anchor}"' if anchor else "<h1", response.text, address)
         return address
 
@@ -90,17 +87,6 @@ class Site:
     def test_the_source_names_current_pages(self):
         for page in mentions(r"docs/[a-z-]+\.md", "*.rs", "*.ts", "*.tsx", "deploy", "scripts", "Makefile"):
             self.assertEqual(self.follow(f"/{page}"), "/" + page.replace(".md", ".html"))
-
-    def test_every_released_page_leads_on(self):
-        for file in mentions(r"doc/keystone(-live)?/[a-z].*\.md", "tests/compat/releases/*/package/files.txt"):
-            page = file.split("/", 2)[2]
-            arrival = self.follow(f"/docs/{page}")
-            if page.startswith("runbooks/Keystone"):
-                self.assertEqual(arrival, f"/docs/alerts.html#{Path(page).stem.lower()}")
-
-    def test_former_anchors_lead_to_their_sections(self):
-        self.assertEqual(self.follow("/docs/health.html#limits"), "/docs/encoders.html#limits-of-the-report")
-        self.assertEqual(self.follow("/docs/operations.md#back-up-and-restore"), "/docs/backups.html")
 
 
 class Caddy(Site, unittest.TestCase):

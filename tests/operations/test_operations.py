@@ -538,8 +538,8 @@ class Operations(unittest.TestCase):
     def test_output_for_scripts(self):
         columns = {}
         for line in (HERE / "columns.txt").read_text().splitlines()[1:]:
-            table, _, added = line.split(" | ")
-            columns.setdefault(table, []).extend(added.split(", "))
+            table, names = line.split(" | ")
+            columns[table] = names.split(", ")
         server = Server(public=False)
         with server.up("--json") as log, server.live() as stream:
             self.assertEqual(json.loads(re.search(r"(?m)^\{.*", log())[0])["web"], server.origin)

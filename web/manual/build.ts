@@ -6,7 +6,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } f
 import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
 import { renderPage } from "./page.ts";
-import { faults, type Manual, parseRedirects, renderSite } from "./site.ts";
+import { faults, type Manual, renderSite } from "./site.ts";
 
 const WEB = dirname(import.meta.dirname);
 const DOCS = join(WEB, "../docs");
@@ -20,7 +20,6 @@ const files = readdirSync(DOCS, { recursive: true, encoding: "utf8" }).sort();
 const manual: Manual = {
   pages: new Map(files.filter(isPage).map((name) => [name, renderPage(read(name))])),
   files: new Set(files),
-  redirects: parseRedirects(read("redirects.txt")),
 };
 
 const out = join(options.out, "docs");

@@ -1,4 +1,4 @@
-/** Makes the manual's site from its pages: the menu, the redirects and the search index. It does no I/O. */
+/** Makes the manual's site from its pages: the menu and the search index. It does no I/O. */
 import { address, escapeHtml, type Page, renderPage } from "./page.ts";
 
 /** The page whose lists are the menu. */
@@ -9,19 +9,6 @@ export interface Manual {
   pages: Map<string, Page>;
   /** The names of all files, including pictures. */
   files: Set<string>;
-  /** From a former page or anchor to its place today. */
-  redirects: Map<string, string>;
-}
-
-export function parseRedirects(text: string): Map<string, string> {
-  const redirects = new Map<string, string>();
-  for (const line of text.split("\n")) {
-    if (line === "" || line.startsWith("#")) continue;
-    const [from, to, surplus] = line.split(" ");
-    if (!from || !to || surplus) throw new Error(`a redirect needs two addresses: ${line}`);
-    redirects.set(from, to);
-  }
-  return redirects;
 }
 
 export function exists(manual: Manual, link: string): boolean {
@@ -30,7 +17,7 @@ export function exists(manual: Manual, link: string): boolean {
   return manual.pages.get(file)?.anchors.has(anchor) ?? false;
 }
 
-/** Broken links and redirects, and pages that the menu lacks. */
+/** Broken links, and pages that the menu lacks. */
 export function faults(manual: Manual): string[] {
   const found: string[] = [];
   const listed = manual.pages.get(CONTENTS)?.links ?? [];
@@ -40,10 +27,6 @@ export function faults(manual: Manual): string[] {
       const target = link.startsWith("#") ? name + link : link;
       if (!exists(manual, target)) found.push(`${name} links to the missing ${link}`);
     }
-  }
-  for (const [from, to] of manual.redirects) {
-    if (exists(manual, from)) found.push(`a redirect hides ${from}`);
-    if (!exists(manual, to)) found.push(`${from} redirects to the missing ${to}`);
   }
   return found;
 }
@@ -58,13 +41,7 @@ function menu(manual: Manual, name: string, page: Page): string {
   });
 }
 
-/** A server never sees the anchor, so each page lists its own redirects for `static/redirect.js`. */
-function head(manual: Manual, name: string, title: string): string {
-  const moves = [];
-  for (const [from, to] of manual.redirects) {
-    const [file, anchor = ""] = from.split("#");
-    if (file === name) moves.push(`<meta name="moved#${anchor}" content="/docs/${address(to)}">`);
-  }
+function head(title: string): string {
   return `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
@@ -72,13 +49,11 @@ function head(manual: Manual, name: string, title: string): string {
 <title>${escapeHtml(title)} · Keystone manual</title>
 <link rel="icon" href="/icon.svg">
 <link rel="stylesheet" href="/docs/tokens.css">
-<link rel="stylesheet" href="/docs/manual.css">
-${moves.join("\n")}
-<script type="module" src="/docs/redirect.js"></script>`;
+<link rel="stylesheet" href="/docs/manual.css">`;
 }
 
 function wholePage(manual: Manual, name: string, page: Page): string {
-  return `${head(manual, name, page.title)}
+  return `${head(page.title)}
 <script type="module" src="menu.js"></script>
 <header>
 <a class="brand" href="index.html">Keystone manual</a>
@@ -106,10 +81,5 @@ export function renderSite(manual: Manual): Map<string, string> {
   const search = renderPage("# Search");
   search.html += '<p role="status"></p><ol></ol><script type="module" src="search.js"></script>';
   site.set("search.html", wholePage(manual, "search.md", search));
-  for (const [from, to] of manual.redirects) {
-    if (from.includes("#")) continue;
-    const notice = `<main><a href="/docs/${address(to)}">This page has moved.</a></main>`;
-    site.set(address(from), `${head(manual, from, "Moved")}\n${notice}\n`);
-  }
   return site;
 }
