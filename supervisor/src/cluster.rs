@@ -75,11 +75,6 @@ impl Cluster {
         &self.plan
     }
 
-    /// Migrates the database with the installed control-api, as the first step of an upgrade.
-    pub async fn migrate(&self) -> Result<(), ClusterError> {
-        migrate(self.plan()).await
-    }
-
     /// The address for browsers and tools, e.g. `http://127.0.0.1:8880`.
     pub fn origin(&self) -> String {
         self.plan.origin()

@@ -5,7 +5,6 @@
  *
  * SECONDS count from the first moving frame. FILE gets the decoded frames and audio, in the format of `Samples` in
  * tests/trials/src/matrix/browser.rs. After a failure, the last line of standard error is its reason.
- * A player that has neither started nor failed in time is late, which the exit status `EXIT_INCONCLUSIVE` reports.
  * With --dropout, the first moving frame creates a file like FILE with the extension `started`, upon which the encoder is interrupted.
  * With --preload, Chromium's own player starts only when it shows a frame and has loaded its first three segments.
  */
@@ -17,7 +16,6 @@ import net from "node:net";
 import { tmpdir } from "node:os";
 import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { EXIT_INCONCLUSIVE } from "../../browser/interference.mjs";
 
 const WIDTH = 32;
 const HEIGHT = 18;
@@ -64,7 +62,7 @@ async function until(what, holds, timeoutMs = START_TIMEOUT_MS) {
   const deadline = Date.now() + timeoutMs;
   while (!holds()) {
     if (failure) throw new Error(failure);
-    if (Date.now() > deadline) throw new Error(`no ${what} within ${timeoutMs} ms`, { cause: what });
+    if (Date.now() > deadline) throw new Error(`no ${what} within ${timeoutMs} ms`);
     await sleep(POLL_INTERVAL_MS);
   }
 }
@@ -253,4 +251,4 @@ for (const child of children.reverse()) {
 rmSync(home, { recursive: true, force: true, maxRetries: 5 });
 if (!error) process.exit(0);
 console.error(error.message);
-process.exit(error.cause === "video" ? EXIT_INCONCLUSIVE : 1);
+process.exit(1);

@@ -9,7 +9,6 @@ mod client;
 mod feeds;
 mod observer;
 mod page;
-mod programs;
 mod row;
 mod scenario;
 mod tally;
@@ -21,18 +20,17 @@ pub use tally::{
 
 use crate::{
     cli,
-    expected::{ExpectedFailure, Machine, Results},
+    expected::Results,
     media::Clip,
-    trial::{self, Interference, Place},
+    trial::{self, Place},
 };
 use audience::{Audience, StreamWithKey};
 use client::{Edges, Shared};
 use feeds::Feeds;
 use observer::Observer;
-use programs::Programs;
 use scenario::Runner;
-use std::{path::Path, process::ExitCode, sync::Arc, time::Duration};
-use supervisor::{cluster::Cluster, config::Config, plan::Options, ports::Shape, say, tools};
+use std::{process::ExitCode, sync::Arc, time::Duration};
+use supervisor::{cluster::Cluster, config::Config, plan::Options, ports::Shape, say};
 use tokio::time::Instant;
 
 /// Streams that probes publish, one after the other.
@@ -42,8 +40,6 @@ const STREAMS_PER_USER: usize = 40;
 const FRAME_INTERVAL: Duration = Duration::from_millis(200);
 /// Timeout for all clients to receive their first media.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(60);
-/// Checks that are known to fail, named by the title of their fault.
-const EXPECTED_FAILURES: &[ExpectedFailure] = &[];
 
 /// The results of a run.
 #[derive(Debug)]
@@ -60,9 +56,7 @@ pub struct Outcome {
 impl Outcome {
     fn results(&self) -> Results {
         let mut results = Results::default();
-        self.rows
-            .iter()
-            .for_each(|row| results.add(row.kind.title(), &row.violations(), EXPECTED_FAILURES, row.machine));
+        self.rows.iter().for_each(|row| results.add(row.kind.title(), &row.violations(), &[]));
         results
     }
 }
@@ -100,28 +94,16 @@ pub async fn run(args: &cli::Chaos, place: &Place) -> anyhow::Result<Outcome> {
     let mut place = place.clone();
     // As in every shipped deployment, unless the environment sets it.
     place.config.passed_on.insert(0, ("SRS_LOG_LEVEL".into(), "error".into()));
-    let mut programs = None;
-    if let Some(old) = &args.upgrade_from {
-        let current = tools::ours(&place.config, "control-api")?.parent().unwrap_or(Path::new(".")).to_owned();
-        let both = programs.insert(Programs { previous: old.clone(), current, installed: place.data.join("programs") });
-        both.install(old)?;
-        place.config.bin_dir = Some(both.installed.clone());
-    }
-    anyhow::ensure!(programs.is_some() || !args.only.contains(&Kind::Rollback), "a rollback needs --upgrade-from");
     let options = Options { shape, media: args.media, ..place.options() };
     let played = place.with_cluster(options, async |cluster| {
         say::note(&format!("chaos: the cluster is up after {}, at {}", seconds(began.elapsed()), cluster.origin()));
-        play(args, cluster, programs).await
+        play(args, cluster).await
     });
     let ((rows, connected), media) = played.await?;
     Ok(Outcome { rows, media, connected, took: began.elapsed() })
 }
 
-async fn play(
-    args: &cli::Chaos,
-    cluster: &mut Cluster,
-    programs: Option<Programs>,
-) -> anyhow::Result<(Vec<Row>, usize)> {
+async fn play(args: &cli::Chaos, cluster: &mut Cluster) -> anyhow::Result<(Vec<Row>, usize)> {
     let shared = Shared {
         origin: cluster.origin(),
         local_ip: cluster.plan().options.host,
@@ -139,29 +121,15 @@ async fn play(
     say::note(&format!("chaos: {connected} of {} clients have media after {}", audience.size(), seconds(clock)));
     feeds.settled(CONNECT_TIMEOUT).await;
     let observer = Observer::open(cluster).await?;
-    let mut runner =
-        Runner { cluster, observer, audience: &audience, feeds, spare, redis_outage: args.redis_outage, programs };
+    let mut runner = Runner { cluster, observer, audience: &audience, feeds, spare, redis_outage: args.redis_outage };
     let mut rows = Vec::new();
-    let kinds = order(&args.only, args.upgrade_from.is_some());
-    for kind in std::iter::repeat_n(&kinds, usize::from(args.runs)).flatten() {
-        let interference = Interference::watch();
-        let mut row = runner.play(*kind).await;
-        row.machine = if args.full_load { Machine::Saturated } else { interference.finish() };
+    let kinds = trial::chosen(&args.only);
+    for kind in std::iter::repeat_n(kinds, usize::from(args.runs)).flatten() {
+        let row = runner.play(*kind).await;
         page::lines(&row).iter().for_each(|line| say::out(line));
         rows.push(row);
     }
     Ok((rows, connected))
-}
-
-/// An upgrade from another version comes first and the rollback last, so that the other faults test this version.
-fn order(only: &[Kind], from_other_version: bool) -> Vec<Kind> {
-    let mut kinds = trial::chosen(only).to_vec();
-    if from_other_version {
-        kinds.sort_by_key(|kind| (*kind != Kind::Upgrade, *kind == Kind::Rollback));
-    } else {
-        kinds.retain(|kind| *kind != Kind::Rollback);
-    }
-    kinds
 }
 
 async fn streams(cluster: &Cluster, count: usize) -> anyhow::Result<Vec<StreamWithKey>> {
@@ -175,18 +143,4 @@ async fn streams(cluster: &Cluster, count: usize) -> anyhow::Result<Vec<StreamWi
         }
     }
     Ok(made)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_upgrade_from_another_version_comes_first() {
-        let kinds = [Kind::Node, Kind::Edge, Kind::Upgrade];
-        assert_eq!(order(&kinds, true), [Kind::Upgrade, Kind::Node, Kind::Edge]);
-        assert_eq!(order(&kinds, false), kinds);
-        assert_eq!(order(&[], true).last(), Some(&Kind::Rollback));
-        assert!(!order(&[], false).contains(&Kind::Rollback));
-    }
 }

@@ -5,6 +5,9 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 use std::{path::PathBuf, time::Duration};
 use supervisor::{args::seconds, config::Media};
 
+/// A part of the matrix shares one cluster, and takes a few minutes.
+pub(crate) const MATRIX_PARTS: u16 = 24;
+
 /// End-to-end tests of whole clusters.
 #[derive(Debug, Parser)]
 #[command(name = "keystone-trials", version, arg_required_else_help = true)]
@@ -17,22 +20,22 @@ pub struct Cli {
 /// The commands.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Inject faults into a cluster under load, and report their impact (`make chaos`).
+    /// Inject faults into a cluster under load, and report their impact.
     Chaos(Chaos),
-    /// Publish what encoders send to a cluster of real SRS nodes, and judge every output as a viewer would (`make matrix`).
+    /// Publish what encoders send to a cluster of real SRS nodes, and judge every output as a viewer would.
     Matrix(Matrix),
-    /// Run a cluster across network namespaces, with faults between its hosts (`make hosts`).
+    /// Run a cluster across network namespaces, with faults between its hosts.
     Hosts(Hosts),
-    /// Run whole jobs on an installation with the shipped defaults (`make scenarios`).
+    /// Run whole jobs on an installation with the shipped defaults.
     Scenarios(Scenarios),
     /// Play a stream live and recorded in third-party HLS players (tests/clients/README.md).
     Players(Players),
-    /// Send floods and malformed input to a local edge, and measure the impact on its viewers (`make hostile`).
+    /// Send floods and malformed input to a local edge, and measure the impact on its viewers.
     Hostile(Hostile),
     /// Run `keystone drill` repeatedly, with its default limits.
     Drill(Drill),
-    /// Measure other load for the calling test until standard input ends. Prints its percentage of the CPU after an overload, and else `null`.
-    Interference,
+    /// Print the arguments of every trial, one to a line.
+    List,
     /// Run an RTSP camera on loopback, and print its address. It serves every path.
     Camera {
         /// Send HEVC instead of H.264.
@@ -54,14 +57,11 @@ pub struct Chaos {
     #[arg(long, value_name = "K", default_value_t = 4)]
     pub nodes: u16,
     /// Publishers, each with its own stream.
-    #[arg(long, value_name = "N", default_value_t = scaled(60), default_value_if("full_load", "true", "60"))]
+    #[arg(long, value_name = "N", default_value_t = scaled(60))]
     pub publishers: u16,
     /// Viewers, distributed among the streams.
-    #[arg(long, value_name = "N", default_value_t = scaled(200), default_value_if("full_load", "true", "200"))]
+    #[arg(long, value_name = "N", default_value_t = scaled(200))]
     pub viewers: u16,
-    /// Use 60 publishers and 200 viewers on any machine, and do not judge lateness.
-    #[arg(long)]
-    pub full_load: bool,
     /// The kind of media node. Default: `KEYSTONE_MEDIA`.
     #[arg(long, value_name = "KIND")]
     pub media: Option<Media>,
@@ -74,9 +74,6 @@ pub struct Chaos {
     /// How long Redis is stopped.
     #[arg(long, value_name = "TIME", value_parser = seconds, default_value = "60s")]
     pub redis_outage: Duration,
-    /// Start with the control-api and edge-gateway in this folder; the fault `upgrade` runs first and replaces them.
-    #[arg(long, value_name = "DIR")]
-    pub upgrade_from: Option<PathBuf>,
     /// Write the table as Markdown here.
     #[arg(long, value_name = "FILE")]
     pub write: Option<PathBuf>,
@@ -91,6 +88,9 @@ pub struct Matrix {
     /// Only these cases, as named in the report, and the control. `srt-*` selects by prefix.
     #[arg(long, value_name = "CASE", value_delimiter = ',')]
     pub only: Vec<String>,
+    /// Only one of the parts into which `list` divides the cases, and the control.
+    #[arg(long, value_name = "N", conflicts_with = "only", value_parser = clap::value_parser!(u16).range(1..=MATRIX_PARTS.into()))]
+    pub part: Option<u16>,
     /// Publish these media files instead, and compare each output with FFmpeg's decode of the file.
     #[arg(long, value_name = "FILE", num_args = 1..)]
     pub file: Vec<PathBuf>,
@@ -111,22 +111,15 @@ pub struct Hosts {
     /// Only these cases.
     #[arg(long, value_name = "CASE", value_delimiter = ',')]
     pub only: Vec<HostsCase>,
-    /// Only the table's faults whose names start like this, such as `cut.edge-a`, `dies` or `all`. By default, all cases and a sample of the table run.
+    /// Only the table's faults whose names start like this, such as `cut.edge-a`, `dies` or `all`. By default, all cases and the whole table run.
     #[arg(long, value_name = "PREFIX", value_delimiter = ',')]
     pub faults: Vec<String>,
     /// Cases that run at once. Each needs one or two cores.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..))]
     pub jobs: u8,
     /// WHIP publishers in the cases in which their node fails or drains.
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
-    #[arg(default_value_t = scaled(20), default_value_if("full_load", "true", "20"))]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..), default_value_t = scaled(20))]
     pub publishers: u16,
-    /// Use 20 of them on any machine, and do not judge the lateness of those cases.
-    #[arg(long)]
-    pub full_load: bool,
-    /// Chooses the sample.
-    #[arg(long, default_value_t = 0)]
-    pub seed: usize,
     /// Keep the logs of each case here.
     #[arg(long, value_name = "DIR")]
     pub data: Option<PathBuf>,
@@ -218,12 +211,8 @@ pub struct Scenarios {
     #[arg(long, value_name = "N", default_value_t = 30, value_parser = clap::value_parser!(u16).range(4..=60))]
     pub cameras: u16,
     /// The audience of `town-hall`.
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=2_000))]
-    #[arg(default_value_t = scaled(1_000), default_value_if("full_load", "true", "1000"))]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=2_000), default_value_t = scaled(1_000))]
     pub viewers: u16,
-    /// Use 1,000 viewers on any machine, and do not judge lateness.
-    #[arg(long)]
-    pub full_load: bool,
     /// Only the faults of `broadcast` whose names start like this, such as `frozen.edge` or `killed`.
     #[arg(long, value_name = "PREFIX", value_delimiter = ',')]
     pub faults: Vec<String>,
@@ -357,13 +346,5 @@ mod tests {
     fn the_command_line_is_consistent() {
         use clap::CommandFactory;
         super::Cli::command().debug_assert();
-    }
-
-    #[test]
-    fn the_full_load_is_the_same_on_every_machine() {
-        use clap::Parser;
-        let cli = super::Cli::parse_from(["keystone-trials", "chaos", "--full-load"]);
-        let super::Command::Chaos(args) = cli.command else { panic!("{cli:?}") };
-        assert_eq!([args.publishers, args.viewers], [60, 200]);
     }
 }

@@ -3,7 +3,7 @@
 use crate::{
     cli,
     expected::{Results, Violation},
-    trial::{self, Interference},
+    trial,
 };
 use anyhow::Context as _;
 use serde::Deserialize;
@@ -48,16 +48,15 @@ async fn play(cluster: &Cluster, keystone: &Path, rounds: u16) -> anyhow::Result
     let mut reports = BufReader::new(drill.stdout.take().context("the drill has no output")?).lines();
     let mut results = Results::default();
     for round in 1..=rounds {
-        let interference = Interference::watch();
         let line = timeout(ROUND_TIMEOUT, reports.next_line()).await.context("the drill hangs")??;
         let report: Report = serde_json::from_str(&line.context("the drill has ended")?)?;
         let name = format!("round {round}");
         let violations: Vec<_> = report.problems.into_iter().map(classify).collect();
-        results.add(&name, &violations, &[], interference.finish());
+        results.add(&name, &violations, &[]);
     }
     Ok(results)
 }
 
 fn classify(problem: String) -> Violation {
-    if problem.contains(LOSS_OR_GAP) { Violation::Late(problem) } else { Violation::Wrong(problem) }
+    if problem.contains(LOSS_OR_GAP) { Violation::Slow(problem) } else { Violation::Wrong(problem) }
 }

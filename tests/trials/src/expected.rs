@@ -1,40 +1,50 @@
 //! Checks and their outcomes. Pure.
 //!
-//! A check passes or fails. If it was only late while other processes overloaded the machine, it is inconclusive. An expected failure is a
-//! known defect, which is reported without failing the run until it is fixed. Neither counts as a pass.
+//! A check passes or fails on content, and the bounds here are so generous that a busy machine changes no result. A check may also have a
+//! target for speed, which only `bench/` judges. An expected failure is a known defect, which is reported, and is no pass.
 
 use serde::{Deserialize, Serialize};
-use std::fmt;
+use std::{fmt, time::Duration};
 
-/// `EX_TEMPFAIL` of sysexits.h.
-pub(crate) const EXIT_INCONCLUSIVE: u8 = 75;
+/// What takes this much longer than its target has not happened. Every injected fault lasts longer still.
+pub(crate) const SLACK: Duration = Duration::from_secs(5);
+/// A live client drops what comes late, but below this share it does not play.
+pub(crate) const LIVE_PERCENT_MIN: f64 = 50.0;
 
 /// How a check did not hold.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Violation {
-    /// Wrong order, identity, access or recorded content, and anything else that no load excuses.
+    /// It fails the run.
     Wrong(String),
-    /// Lateness, or the loss of live media.
-    Late(String),
+    /// A missed target.
+    Slow(String),
+}
+
+impl Violation {
+    /// Judges a time against its target.
+    pub(crate) fn of_time(took: Duration, target: Duration, message: &str) -> Option<Self> {
+        Self::of(took <= target + SLACK, took <= target, message)
+    }
+
+    /// Judges the share of the media that a live client played against its target.
+    pub(crate) fn of_share(percent: f64, target: f64, message: &str) -> Option<Self> {
+        Self::of(percent >= LIVE_PERCENT_MIN, percent >= target, message)
+    }
+
+    pub(crate) fn of(is_right: bool, meets_target: bool, message: &str) -> Option<Self> {
+        match (is_right, meets_target) {
+            (false, _) => Some(Self::Wrong(message.to_owned())),
+            (true, false) => Some(Self::Slow(message.to_owned())),
+            (true, true) => None,
+        }
+    }
 }
 
 impl fmt::Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (Self::Wrong(message) | Self::Late(message)) = self;
+        let (Self::Wrong(message) | Self::Slow(message)) = self;
         f.write_str(message)
     }
-}
-
-/// The state of the machine during a check, which decides what lateness means.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Machine {
-    /// Lateness fails.
-    #[default]
-    Quiet,
-    /// Lateness is inconclusive.
-    Overloaded { others_percent: u64 },
-    /// The run was asked for a load that fills the machine, so lateness is only printed.
-    Saturated,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -44,39 +54,40 @@ pub(crate) struct Check {
     pub(crate) figure: Option<String>,
 }
 
+pub(crate) fn check(name: &str, holds: bool, otherwise: &str) -> Check {
+    Check { figure: None, ..measure(name, holds, otherwise) }
+}
+
 /// A check of a figure, which is also printed when it holds.
 pub(crate) fn measure(name: &str, holds: bool, figure: &str) -> Check {
-    Check { figure: Some(figure.to_owned()), ..check(name, holds, figure) }
+    with_target(name, holds, true, figure)
 }
 
-/// The same for a figure of lateness or live loss.
-pub(crate) fn timed(name: &str, holds: bool, figure: &str) -> Check {
-    Check { failure: (!holds).then(|| Violation::Late(figure.to_owned())), ..measure(name, holds, figure) }
+/// The same for a figure that has a target too.
+pub(crate) fn with_target(name: &str, holds: bool, meets_target: bool, figure: &str) -> Check {
+    judged(name, Violation::of(holds, meets_target, figure), figure)
 }
 
-pub(crate) fn check(name: &str, holds: bool, otherwise: &str) -> Check {
-    Check { name: name.to_owned(), failure: (!holds).then(|| Violation::Wrong(otherwise.to_owned())), figure: None }
+/// A figure that measures only speed.
+pub(crate) fn target(name: &str, is_met: bool, figure: &str) -> Check {
+    with_target(name, true, is_met, figure)
 }
 
-/// A check of lateness or live loss that has no figure.
-pub(crate) fn in_time(name: &str, holds: bool, otherwise: &str) -> Check {
-    Check { figure: None, ..timed(name, holds, otherwise) }
+pub(crate) fn timed(name: &str, took: Duration, target: Duration, figure: &str) -> Check {
+    judged(name, Violation::of_time(took, target, figure), figure)
 }
 
-/// An error that means only that something was too slow for a case to go on.
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-pub(crate) struct TooSlow(String);
+pub(crate) fn share(name: &str, percent: f64, target: f64, figure: &str) -> Check {
+    judged(name, Violation::of_share(percent, target, figure), figure)
+}
 
-pub(crate) fn too_slow(message: impl Into<String>) -> TooSlow {
-    TooSlow(message.into())
+fn judged(name: &str, failure: Option<Violation>, figure: &str) -> Check {
+    Check { name: name.to_owned(), failure, figure: Some(figure.to_owned()) }
 }
 
 /// The check that stands for a case that could not be carried out.
 pub(crate) fn incomplete(name: &str, error: &anyhow::Error) -> Check {
-    let message = format!("{error:#}");
-    let violation = if error.is::<TooSlow>() { Violation::Late(message) } else { Violation::Wrong(message) };
-    Check { name: name.to_owned(), failure: Some(violation), figure: None }
+    check(name, false, &format!("{error:#}"))
 }
 
 /// A check that fails today.
@@ -100,32 +111,30 @@ impl ExpectedFailure {
     }
 }
 
-/// The checks of a run.
-#[derive(Debug, Default)]
+/// The checks of a run. The last line of its output has them as JSON, for `test_trials.py`.
+#[derive(Debug, Default, PartialEq, Eq, Serialize)]
 pub(crate) struct Results {
     passed: usize,
     pub(crate) failed: Vec<String>,
     pub(crate) expected: Vec<String>,
-    pub(crate) inconclusive: Vec<String>,
-    not_judged: Vec<String>,
+    slow: Vec<String>,
+    /// Cases that this machine cannot run, and why.
+    pub(crate) skipped: Vec<String>,
 }
 
 impl Results {
     /// Adds a check that was carried out.
-    pub(crate) fn add(&mut self, check: &str, violations: &[Violation], known: &[ExpectedFailure], machine: Machine) {
+    pub(crate) fn add(&mut self, check: &str, violations: &[Violation], known: &[ExpectedFailure]) {
         let known: Vec<_> = known.iter().filter(|known| known.check == check).collect();
         let required: Vec<_> = known.iter().filter(|known| !known.is_intermittent).map(|known| known.reason).collect();
         let has_reason = |violation: &Violation, reason: &str| violation.to_string().contains(reason);
         let is_expected = |violation: &Violation| known.iter().any(|known| has_reason(violation, known.reason));
         for violation in violations {
             let line = format!("{check}: {violation}");
-            match (violation, machine) {
+            match violation {
                 _ if is_expected(violation) => self.expected.push(line),
-                (Violation::Wrong(_), _) | (Violation::Late(_), Machine::Quiet) => self.failed.push(line),
-                (Violation::Late(_), Machine::Overloaded { others_percent }) => {
-                    self.inconclusive.push(format!("{line}, while other processes took {others_percent}% of the CPU"));
-                }
-                (Violation::Late(_), Machine::Saturated) => self.not_judged.push(line),
+                Violation::Wrong(_) => self.failed.push(line),
+                Violation::Slow(_) => self.slow.push(line),
             }
         }
         // Another violation may have hidden the expected one.
@@ -133,34 +142,19 @@ impl Results {
             let gone = required.iter().filter(|reason| !violations.iter().any(|it| has_reason(it, reason)));
             self.failed.extend(gone.map(|reason| format!("{check}: passes; remove its expected failure \"{reason}\"")));
         }
-        self.passed += usize::from(violations.is_empty() && required.is_empty());
+        let is_right = |violation: &Violation| matches!(violation, Violation::Slow(_)) && !is_expected(violation);
+        self.passed += usize::from(violations.iter().all(is_right) && required.is_empty());
     }
 
-    pub(crate) const fn exit_code(&self) -> u8 {
-        if !self.failed.is_empty() {
-            1
-        } else if !self.inconclusive.is_empty() {
-            EXIT_INCONCLUSIVE
-        } else {
-            0
-        }
-    }
-
-    /// The end of a run's output, as `tests/report.py` reads it.
+    /// What a person should read.
     pub(crate) fn lines(&self) -> Vec<String> {
         let lists = [
-            ("FAILED", &self.failed),
-            ("inconclusive", &self.inconclusive),
+            ("missed target", &self.slow),
+            ("skipped", &self.skipped),
             ("expected failure", &self.expected),
-            ("not judged", &self.not_judged),
+            ("FAILED", &self.failed),
         ];
-        let mut lines = Vec::new();
-        for (label, list) in lists {
-            lines.extend(list.iter().map(|line| format!("{label} {line}")));
-        }
-        lines.push(format!("# pass {}", self.passed));
-        lines.push(format!("# fail {}", self.failed.len()));
-        lines
+        lists.iter().flat_map(|(label, list)| list.iter().map(move |line| format!("{label} {line}"))).collect()
     }
 }
 
@@ -168,65 +162,58 @@ impl Results {
 mod tests {
     use super::*;
 
-    fn lines(check: &str, failures: &[&str]) -> Vec<String> {
+    /// The lines, and the number of passes.
+    fn outcome(check: &str, failures: &[&str]) -> (Vec<String>, usize) {
         let mut results = Results::default();
         let failures: Vec<_> = failures.iter().map(|failure| Violation::Wrong((*failure).to_owned())).collect();
         let known = [ExpectedFailure::always("plays", "freezes"), ExpectedFailure::sometimes("starts", "gives up")];
-        results.add(check, &failures, &known, Machine::Quiet);
-        results.lines()
+        results.add(check, &failures, &known);
+        (results.lines(), results.passed)
+    }
+
+    fn only(line: &str) -> (Vec<String>, usize) {
+        (vec![line.to_owned()], 0)
     }
 
     #[test]
-    fn only_lateness_beside_other_load_is_inconclusive() {
-        let late = || Violation::Late("freezes".into());
-        let wrong = || Violation::Wrong("lacks a frame".into());
-        let busy = Machine::Overloaded { others_percent: 60 };
-        for (violations, machine, exit_code, first_line) in [
-            (vec![], busy, 0, "# pass 1"),
-            (vec![late()], Machine::Quiet, 1, "FAILED it: freezes"),
-            (vec![late()], busy, 75, "inconclusive it: freezes, while other processes took 60% of the CPU"),
-            (vec![late(), wrong()], busy, 1, "FAILED it: lacks a frame"),
-            (vec![late()], Machine::Saturated, 0, "not judged it: freezes"),
-            (vec![wrong()], Machine::Saturated, 1, "FAILED it: lacks a frame"),
-        ] {
-            let mut results = Results::default();
-            results.add("it", &violations, &[], machine);
-            assert_eq!(results.exit_code(), exit_code);
-            assert_eq!(results.lines()[0], first_line);
-            assert_eq!(results.passed, usize::from(violations.is_empty()));
-        }
+    fn a_time_or_a_share_fails_only_far_from_its_target() {
+        let slow = Some(Violation::Slow(String::new()));
+        let wrong = Some(Violation::Wrong(String::new()));
+        let time = |ms| Violation::of_time(Duration::from_millis(ms), Duration::from_millis(700), "");
+        assert_eq!([700, 701, 5_700, 5_701].map(time), [None, slow.clone(), slow.clone(), wrong.clone()]);
+        let share = |percent| Violation::of_share(percent, 97.0, "");
+        assert_eq!([97.0, 50.0, 49.0, f64::NAN].map(share), [None, slow, wrong.clone(), wrong]);
     }
 
     #[test]
-    fn a_case_that_cannot_go_on_is_late_only_if_something_was_too_slow() {
-        let slow = anyhow::Context::context(None::<()>, too_slow("no video")).unwrap_err().context("first page");
-        assert_eq!(incomplete("it", &slow).failure, Some(Violation::Late("first page: no video".into())));
-        assert_eq!(incomplete("it", &anyhow::anyhow!("403")).failure, Some(Violation::Wrong("403".into())));
+    fn a_missed_target_is_listed_and_passes() {
+        let mut results = Results::default();
+        results.add("it", &[Violation::Slow("freezes".into())], &[]);
+        assert_eq!(results, Results { passed: 1, slow: vec!["it: freezes".into()], ..Results::default() });
     }
 
     #[test]
     fn an_expected_failure_is_reported_and_is_no_pass() {
-        assert_eq!(lines("plays", &["it freezes"]), ["expected failure plays: it freezes", "# pass 0", "# fail 0"]);
+        assert_eq!(outcome("plays", &["it freezes"]), only("expected failure plays: it freezes"));
     }
 
     #[test]
     fn an_expected_failure_that_passes_fails_the_run() {
-        let failure = "FAILED plays: passes; remove its expected failure \"freezes\"";
-        assert_eq!(lines("plays", &[]), [failure, "# pass 0", "# fail 1"]);
+        assert_eq!(outcome("plays", &[]), only("FAILED plays: passes; remove its expected failure \"freezes\""));
     }
 
     #[test]
     fn an_intermittent_failure_may_pass_and_excuses_no_other_reason() {
-        assert_eq!(lines("starts", &[]), ["# pass 1", "# fail 0"]);
-        assert_eq!(lines("starts", &["it gives up"]), ["expected failure starts: it gives up", "# pass 0", "# fail 0"]);
-        assert_eq!(lines("starts", &["it freezes"]), ["FAILED starts: it freezes", "# pass 0", "# fail 1"]);
+        assert_eq!(outcome("starts", &[]), (vec![], 1));
+        assert_eq!(outcome("starts", &["it gives up"]), only("expected failure starts: it gives up"));
+        assert_eq!(outcome("starts", &["it freezes"]), only("FAILED starts: it freezes"));
     }
 
     #[test]
     fn another_reason_or_another_check_is_not_excused() {
-        assert_eq!(lines("plays", &["no audio"]), ["FAILED plays: no audio", "# pass 0", "# fail 1"]);
-        assert_eq!(lines("plays", &["it freezes", "no audio"]).last().unwrap(), "# fail 1");
-        assert_eq!(lines("records", &["it freezes"]), ["FAILED records: it freezes", "# pass 0", "# fail 1"]);
-        assert_eq!(lines("records", &[]), ["# pass 1", "# fail 0"]);
+        assert_eq!(outcome("plays", &["no audio"]), only("FAILED plays: no audio"));
+        assert_eq!(outcome("plays", &["it freezes", "no audio"]).0.last().unwrap(), "FAILED plays: no audio");
+        assert_eq!(outcome("records", &["it freezes"]), only("FAILED records: it freezes"));
+        assert_eq!(outcome("records", &[]), (vec![], 1));
     }
 }

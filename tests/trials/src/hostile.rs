@@ -18,7 +18,7 @@ use crate::{
     cli,
     expected::Results,
     media::{self, PlayOptions, PublishOptions, SessionHandle},
-    trial::{self, Interference},
+    trial,
 };
 use anyhow::{Context as _, ensure};
 use std::{
@@ -64,7 +64,7 @@ pub async fn command(args: cli::Hostile, config: Config) -> anyhow::Result<ExitC
         let (rows, media) = played.await?;
         let mut results = Results::default();
         for row in &rows {
-            results.add(&row.title, &row.violations(), &[], row.machine);
+            results.add(&row.title, &row.violations(), &[]);
         }
         Ok((page::markdown(&Outcome { rows, media, lasts: args.lasts }), results))
     })
@@ -85,9 +85,7 @@ async fn play(args: &cli::Hostile, cluster: &mut Cluster) -> anyhow::Result<Vec<
     let streams = Box::pin(Streams::open(cluster)).await?;
     let mut rows = Vec::new();
     for attack in std::iter::once(None).chain(trial::chosen(&args.only).iter().copied().map(Some)) {
-        let interference = Interference::watch();
         let mut row = streams.measure(attack, args.lasts).await;
-        row.machine = interference.finish();
         page::lines(&row).iter().for_each(|line| say::out(line));
         rows.push(row);
         tokio::time::sleep(REST).await;

@@ -13,11 +13,11 @@ pub(crate) mod wan;
 
 use crate::{
     cli::{self, HostsCase},
-    expected::{Check, Machine, Results, incomplete},
-    trial::{self, Interference, Place, namespaces},
+    expected::{Check, Results, incomplete},
+    trial::{self, Place, namespaces},
 };
 use anyhow::{Context as _, ensure};
-use cases::{EXPECTED_FAILURES, table::Fault};
+use cases::table::Fault;
 use clap::ValueEnum as _;
 use clients::Lab;
 use deployment::{CERTIFICATE, Mode, Programs, SITE};
@@ -32,8 +32,6 @@ use supervisor::{config::Config, plan::ClusterError, say, tools};
 use tokio::time::{Instant, timeout};
 
 const CASE_TIMEOUT: Duration = Duration::from_secs(5 * 60);
-/// The sample has every n-th fault of the table. It is prime, so that the sample has different kinds.
-const SAMPLE_STEP: usize = 13;
 /// Programs and their Debian packages.
 const TOOLS: [(&str, &str); 7] = [
     ("unshare", "util-linux"),
@@ -65,18 +63,15 @@ pub async fn command(args: cli::Hosts, config: Config) -> anyhow::Result<ExitCod
         let mut results = Results::default();
         let run = async |name: String| {
             let started = Instant::now();
-            let interference = Interference::watch();
             let checks = place.cancel.run_until_cancelled(in_namespaces(&name, args.publishers, place)).await;
-            let is_saturated = args.full_load && HostsCase::from_str(&name, false).is_ok_and(cases::is_scaled);
-            let machine = if is_saturated { Machine::Saturated } else { interference.finish() };
-            (name, checks, started.elapsed(), machine)
+            (name, checks, started.elapsed())
         };
         let mut finished = stream::iter(names).map(run).buffer_unordered(args.jobs.into());
-        while let Some((name, checks, took, machine)) = finished.next().await {
+        while let Some((name, checks, took)) = finished.next().await {
             let failed_before = results.failed.len();
             match checks.ok_or(ClusterError::Cancelled)? {
                 Ok(checks) => checks.iter().for_each(|Check { name, failure, figure }| {
-                    results.add(name, failure.as_slice(), EXPECTED_FAILURES, machine);
+                    results.add(name, failure.as_slice(), &[]);
                     figure.iter().for_each(|figure| say::note(&format!("hosts: {name}: {figure}")));
                 }),
                 Err(error) => results.failed.push(format!("{name}: not carried out: {error:#}")),
@@ -89,13 +84,17 @@ pub async fn command(args: cli::Hosts, config: Config) -> anyhow::Result<ExitCod
     .await
 }
 
+/// The names of the table's faults.
+pub(crate) fn table() -> impl Iterator<Item = String> {
+    Fault::all().into_iter().map(|fault| fault.to_string())
+}
+
 /// The names of the cases and faults to run.
 fn chosen(args: &cli::Hosts) -> anyhow::Result<Vec<String>> {
     let name = |case: &HostsCase| Some(case.to_possible_value()?.get_name().to_owned());
-    let table: Vec<_> = Fault::all().iter().map(Fault::to_string).collect();
+    let table: Vec<_> = table().collect();
     if args.only.is_empty() && args.faults.is_empty() {
-        let sample = table.into_iter().skip(args.seed % SAMPLE_STEP).step_by(SAMPLE_STEP);
-        return Ok(HostsCase::value_variants().iter().filter_map(name).chain(sample).collect());
+        return Ok(HostsCase::value_variants().iter().filter_map(name).chain(table).collect());
     }
     let mut names: Vec<_> = args.only.iter().filter_map(name).collect();
     for prefix in &args.faults {

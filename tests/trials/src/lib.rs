@@ -9,6 +9,7 @@ pub mod hls;
 pub mod hostile;
 pub mod hosts;
 pub mod link;
+pub mod list;
 pub mod matrix;
 pub mod scenarios;
 pub mod trial;

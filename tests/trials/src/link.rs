@@ -1,4 +1,4 @@
-//! The link emulator: delay, jitter, loss, and a rate limit with a drop-tail queue. Relays and `make hosts` send their traffic through it.
+//! The link emulator: delay, jitter, loss, and a rate limit with a drop-tail queue. Relays and `keystone-trials hosts` send their traffic through it.
 
 mod relay;
 

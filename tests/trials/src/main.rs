@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use trials::{
     chaos,
     cli::{Cli, Command},
-    drill, hostile, hosts, matrix, scenarios, trial,
+    drill, hostile, hosts, list, matrix, scenarios,
 };
 
 // Children end with the thread that started them, so all of them are started from this one.
@@ -19,7 +19,7 @@ async fn main() -> ExitCode {
         Command::Scenarios(args) => Box::pin(scenarios::command(args, config)).await,
         Command::Players(args) => Box::pin(matrix::players::command(args, config)).await,
         Command::Drill(args) => Box::pin(drill::command(args, config)).await,
-        Command::Interference => trial::interference::command().await,
+        Command::List => Ok(list::command()),
         Command::Camera { hevc } => camera(hevc).await,
         Command::Hostile(args) => Box::pin(hostile::command(args, config)).await,
     })

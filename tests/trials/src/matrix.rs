@@ -41,7 +41,7 @@ pub use supervisor::encoder::{EdgeAddress, edge_address};
 
 use crate::{
     cli,
-    trial::{self, Interference, Place},
+    trial::{self, Place},
 };
 use anyhow::{Context as _, ensure};
 use case::{Case, Publisher, Setting};
@@ -75,7 +75,6 @@ pub async fn command(args: cli::Matrix, mut config: Config) -> anyhow::Result<Ex
     trial::command("matrix", (args.data.clone(), args.write.as_deref()), config, async |place| {
         let outcome = Box::pin(run(&args, place)).await?;
         say::out(&outcome.summary());
-        outcome.skipped.iter().for_each(|why| say::out(&format!("skipped {why}")));
         Ok((outcome.markdown(), outcome.results()))
     })
     .await
@@ -122,6 +121,9 @@ async fn prepare(args: &cli::Matrix, place: &Place, outcome: &mut Outcome) -> an
     if args.file.is_empty() || !args.only.is_empty() {
         cases = cases::select(cases::all(&documented::find(&place.root)?), &args.only)?;
     }
+    if let Some(part) = args.part {
+        cases = cases.into_iter().skip(usize::from(part - 1)).step_by(cli::MATRIX_PARTS.into()).collect();
+    }
     for path in &args.file {
         let case = file::case(path, &place.data.join("reference")).await;
         cases.push(case.with_context(|| format!("--file {}", path.display()))?);
@@ -158,10 +160,8 @@ async fn play(lab: &Lab<'_>, cases: &[&Case], jobs: u16) -> anyhow::Result<Vec<R
             drop(turn);
         };
         let limit = CASE_TIMEOUT + Duration::from_secs(2 * u64::from(case.window.end));
-        let interference = Interference::watch();
         let (row, ()) = tokio::join!(timeout(limit, Box::pin(round::play(lab, case, slot))), hold_back_next);
-        let mut row = row.with_context(|| format!("the case {} hangs", case.name))?;
-        row.machine = interference.finish();
+        let row = row.with_context(|| format!("the case {} hangs", case.name))?;
         page::lines(&row).iter().for_each(|line| say::out(line));
         anyhow::Ok(row)
     };

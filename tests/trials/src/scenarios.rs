@@ -28,9 +28,8 @@ pub use whep::Viewer;
 
 use crate::{
     cli::{self, Scenario},
-    expected::{Check, Machine, Results, incomplete, too_slow},
-    hosts,
-    trial::{self, Interference},
+    expected::{Check, Results, incomplete},
+    hosts, trial,
 };
 use anyhow::{Context as _, ensure};
 use clap::ValueEnum as _;
@@ -42,7 +41,7 @@ use std::{
 use supervisor::{config::Config, plan::ClusterError, say};
 use tokio::time::timeout;
 
-/// A scenario that takes longer is late. It stops, and reports the checks that it has made.
+/// A scenario that takes longer fails. It stops, and reports the checks that it has made.
 const SCENARIO_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 /// Its process hangs if it has not reported this much later.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -52,7 +51,7 @@ pub async fn command(args: cli::Scenarios, config: Config) -> anyhow::Result<Exi
     if let Some(logs) = &args.inside {
         let mut checks = Vec::new();
         let played = timeout(SCENARIO_TIMEOUT, Box::pin(play(&args, logs, &mut checks))).await;
-        if let Err(error) = played.context(too_slow("it timed out")).flatten() {
+        if let Err(error) = played.context("it timed out").flatten() {
             checks.push(incomplete("completes", &error));
         }
         say::out(&serde_json::to_string(&checks)?);
@@ -62,17 +61,10 @@ pub async fn command(args: cli::Scenarios, config: Config) -> anyhow::Result<Exi
         let mut results = Results::default();
         for scenario in trial::chosen(&args.only).iter().filter_map(Scenario::to_possible_value) {
             let scenario = scenario.get_name();
-            let interference = Interference::watch();
             let checks = place.cancel.run_until_cancelled(isolated(&place.data.join(scenario))).await;
-            let machine = if args.full_load { Machine::Saturated } else { interference.finish() };
             let aborted = |error| vec![incomplete("completes", &error)];
             for Check { name, failure, figure } in checks.ok_or(ClusterError::Cancelled)?.unwrap_or_else(aborted) {
-                results.add(
-                    &format!("{scenario}.{name}"),
-                    failure.as_slice(),
-                    hosts::broadcast::EXPECTED_FAILURES,
-                    machine,
-                );
+                results.add(&format!("{scenario}.{name}"), failure.as_slice(), hosts::broadcast::EXPECTED_FAILURES);
                 if let (None, Some(figure)) = (failure, figure) {
                     say::note(&format!("{scenario}.{name}: {figure}"));
                 }

@@ -1,11 +1,9 @@
 //! The harness of system tests, trials and benchmarks: a cluster of their own, accounts with streams, a report, and an exit code.
 
-pub mod interference;
 pub(crate) mod limits;
+mod logs;
 pub(crate) mod namespaces;
 pub(crate) mod usage;
-
-pub(crate) use interference::Interference;
 
 use crate::expected::Results;
 use anyhow::Context as _;
@@ -39,7 +37,7 @@ use tokio_util::sync::CancellationToken;
 /// The interval at which scheduling delay is sampled.
 const STALL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// A temporary folder, removed when dropped.
+/// A temporary folder, removed when dropped. A panic or an internal error in one of its logs then fails the test.
 #[derive(Debug)]
 pub struct Scratch(PathBuf);
 
@@ -64,11 +62,13 @@ impl Scratch {
 
 impl Drop for Scratch {
     fn drop(&mut self) {
-        if std::thread::panicking() {
-            say::note(&format!("the logs of the failed test are kept in {}", self.0.display()));
-        } else {
+        let faults = logs::faults(&self.0);
+        if faults.is_empty() && !std::thread::panicking() {
             drop(std::fs::remove_dir_all(&self.0));
+            return;
         }
+        say::note(&format!("the logs of the failed test are kept in {}", self.0.display()));
+        assert!(std::thread::panicking(), "{}", faults.join("\n"));
     }
 }
 
@@ -133,7 +133,7 @@ impl Place {
     }
 }
 
-/// Runs a trial, which returns its report and its results. The exit code is 1 if a check failed, or else 75 if one was inconclusive.
+/// Runs a trial, which returns its report and its results. The exit code is 1 if a check failed.
 pub(crate) async fn command(
     name: &str,
     (data, write): (Option<PathBuf>, Option<&Path>),
@@ -145,7 +145,7 @@ pub(crate) async fn command(
     let root = repository(&std::env::current_dir()?);
     let cancel = cancel_on_signal()?;
     let place = Place { root, data: data.unwrap_or(scratch), config, cancel };
-    let (page, results) = match run(&place).await {
+    let (page, mut results) = match run(&place).await {
         Err(error) if matches!(error.downcast_ref(), Some(ClusterError::Cancelled)) => {
             say::note(&format!("{name}: interrupted; all processes were stopped"));
             if !keep && place.data.exists() {
@@ -155,17 +155,15 @@ pub(crate) async fn command(
         }
         made => made?,
     };
+    results.failed.extend(logs::faults(&place.data));
     results.lines().iter().for_each(|line| say::out(line));
+    say::out(&serde_json::to_string(&results)?);
     if let Some(file) = write {
-        if results.inconclusive.is_empty() {
-            std::fs::write(file, page).with_context(|| file.display().to_string())?;
-        } else {
-            say::note(&format!("{name}: {} is unchanged, because the machine was overloaded", file.display()));
-        }
+        std::fs::write(file, page).with_context(|| file.display().to_string())?;
     }
-    if results.exit_code() != 0 {
+    if !results.failed.is_empty() {
         say::note(&format!("{name}: logs are in {}", place.data.display()));
-        return Ok(ExitCode::from(results.exit_code()));
+        return Ok(ExitCode::FAILURE);
     }
     if !keep {
         std::fs::remove_dir_all(&place.data)?;

@@ -11,7 +11,6 @@ mod balancer;
 mod bridge;
 mod callback;
 mod cdn;
-mod chaos;
 mod clients;
 mod command;
 mod compat;

@@ -1,7 +1,7 @@
 //! One row of the report: a fault, its impact, and the checks that failed. Pure.
 
 use super::tally::{Duplicates, FeedLosses, Losses, percentile};
-use crate::expected::{Machine, Violation};
+use crate::expected::Violation;
 use std::{collections::BTreeMap, time::Duration};
 
 /// How long a process stays frozen. It exceeds the timeouts of its peers.
@@ -30,10 +30,8 @@ pub enum Kind {
     Partition,
     /// A media node is drained with a deadline.
     Drain,
-    /// Every control-api and then every edge is replaced, one after the other, by another version if `--upgrade-from` names one.
+    /// Every control-api and then every edge is replaced, one after the other.
     Upgrade,
-    /// The services return to the version of `--upgrade-from`, on the migrated database.
-    Rollback,
 }
 
 impl Kind {
@@ -49,7 +47,6 @@ impl Kind {
             Self::Partition => "control-api cut off",
             Self::Drain => "drain a node",
             Self::Upgrade => "upgrade",
-            Self::Rollback => "rollback",
         }
     }
 
@@ -63,13 +60,7 @@ impl Kind {
             Self::Redis => redis_outage,
             Self::Partition | Self::Freeze => FREEZE,
             Self::Drain => DRAIN,
-            Self::Postgres
-            | Self::Node
-            | Self::Restart
-            | Self::Prober
-            | Self::Edge
-            | Self::Upgrade
-            | Self::Rollback => Duration::ZERO,
+            Self::Postgres | Self::Node | Self::Restart | Self::Prober | Self::Edge | Self::Upgrade => Duration::ZERO,
         }
     }
 
@@ -96,12 +87,12 @@ impl Kind {
             Self::Edge => Limits { video_gap: None, ..usual },
             Self::Drain => Limits { detect: Some(s(2)), ..usual },
             // Publishers of a stopping edge reconnect within their media timeout, and their viewers wait for that.
-            Self::Upgrade | Self::Rollback => Limits { watch: s(8), video_gap: None, ..usual },
+            Self::Upgrade => Limits { watch: s(8), video_gap: None, ..usual },
         }
     }
 }
 
-/// Time limits, measured from the start of the fault unless noted.
+/// Targets, measured from the start of the fault unless noted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
     /// The longest time in which no new publisher is admitted.
@@ -150,7 +141,6 @@ pub struct Row {
     pub answers: BTreeMap<u16, usize>,
     /// The longest scheduling delay of the clients.
     pub stall: Duration,
-    pub machine: Machine,
 }
 
 impl Row {
@@ -170,7 +160,6 @@ impl Row {
             duplicates: Duplicates::default(),
             answers: BTreeMap::new(),
             stall: Duration::ZERO,
-            machine: Machine::Quiet,
         }
     }
 
@@ -179,7 +168,7 @@ impl Row {
             return vec![Violation::Wrong(format!("could not run: {why}"))];
         }
         let wrong = self.wrong().into_iter().map(Violation::Wrong);
-        wrong.chain(self.late().into_iter().map(Violation::Late)).collect()
+        wrong.chain(self.late()).collect()
     }
 
     /// A message for each violation.
@@ -187,11 +176,19 @@ impl Row {
         self.violations().iter().map(ToString::to_string).collect()
     }
 
-    /// What has not recovered long after every limit, and streams with two publishers.
+    /// Lost sessions, what has not recovered at the end, and streams with two publishers.
     fn wrong(&self) -> Vec<String> {
         let mut wrong = Vec::new();
         if !self.losses.unrecovered.is_empty() {
             wrong.push(format!("{} clients had no media at the end", self.losses.unrecovered.len()));
+        }
+        if !self.losses.unexpected.is_empty() {
+            let who = &self.losses.unexpected;
+            let shown: Vec<_> = who.iter().take(8).map(ToString::to_string).collect();
+            wrong.push(format!("{} sessions were lost unexpectedly (clients {})", who.len(), shown.join(", ")));
+        }
+        if self.kind.limits().video_gap.is_some() && !self.feeds.disconnected.is_empty() {
+            wrong.push(format!("disconnected: {}", self.feeds.disconnected.join(", ")));
         }
         if !self.feeds.unrecovered.is_empty() {
             wrong.push(format!("without video at the end: {}", self.feeds.unrecovered.join(", ")));
@@ -204,52 +201,31 @@ impl Row {
         wrong
     }
 
-    /// Missed time limits. A client also gives up its session when media is late.
-    fn late(&self) -> Vec<String> {
+    /// Times beyond their targets.
+    fn late(&self) -> Vec<Violation> {
         let limits = self.kind.limits();
         let mut problems = Vec::new();
         if self.stall > STALL_MAX {
-            problems.push(format!("the test clients stalled for {}", seconds(self.stall)));
-        }
-        if !self.losses.unexpected.is_empty() {
-            let who = &self.losses.unexpected;
-            let shown: Vec<_> = who.iter().take(8).map(ToString::to_string).collect();
-            problems.push(format!("{} sessions were lost unexpectedly (clients {})", who.len(), shown.join(", ")));
+            problems.push(Violation::Slow(format!("the test clients stalled for {}", seconds(self.stall))));
         }
         let late = |what: &str, took: Option<Duration>, limit: Duration| match took {
-            Some(took) if took <= limit => None,
-            Some(took) => Some(format!("{what}: {} exceeds {}", seconds(took), seconds(limit))),
-            None => Some(format!("{what}: not observed, expected within {}", seconds(limit))),
+            Some(took) => {
+                Violation::of_time(took, limit, &format!("{what}: {} exceeds {}", seconds(took), seconds(limit)))
+            }
+            None => Some(Violation::Wrong(format!("{what}: not observed, expected within {}", seconds(limit)))),
         };
         problems.extend(limits.detect.and_then(|limit| late("fault detection", self.detect, limit)));
         problems.extend(late("admission gap for a new publisher", self.publish, limits.publish));
         problems.extend(late("admission gap for a new viewer", self.watch, limits.watch));
-        let deadline = if matches!(self.kind, Kind::Drain | Kind::Upgrade | Kind::Rollback) {
-            self.lasted
-        } else {
-            Duration::ZERO
-        };
+        let deadline = if matches!(self.kind, Kind::Drain | Kind::Upgrade) { self.lasted } else { Duration::ZERO };
         if let Some(last) = self.losses.reopened.last() {
             problems.extend(late("last reconnect", Some(*last), limits.reopened + deadline));
         }
         if let Ok(took) = self.converged {
             problems.extend(late("session table convergence", Some(took), limits.converged));
         }
-        if let Some(gap_max) = limits.video_gap {
-            problems.extend(self.late_feeds(gap_max));
-        }
-        problems
-    }
-
-    fn late_feeds(&self, gap_max: Duration) -> Vec<String> {
-        let mut problems = Vec::new();
-        if !self.feeds.disconnected.is_empty() {
-            problems.push(format!("disconnected: {}", self.feeds.disconnected.join(", ")));
-        }
-        if let Some((gap, name)) = &self.feeds.longest_gap
-            && *gap > gap_max
-        {
-            problems.push(format!("{name} had no video for {}, more than {}", seconds(*gap), seconds(gap_max)));
+        if let Some((limit, (gap, name))) = limits.video_gap.zip(self.feeds.longest_gap.as_ref()) {
+            problems.extend(late(&format!("video gap of {name}"), Some(*gap), limit));
         }
         problems
     }
@@ -383,7 +359,7 @@ mod tests {
         let unrecovered = FeedLosses { unrecovered: vec![viewer], ..FeedLosses::default() };
         for kind in Kind::value_variants() {
             let problems = |feeds: &FeedLosses| Row { feeds: feeds.clone(), ..good(*kind) }.problems().len();
-            let expected = if matches!(kind, Kind::Edge | Kind::Upgrade | Kind::Rollback) { 0 } else { 2 };
+            let expected = if matches!(kind, Kind::Edge | Kind::Upgrade) { 0 } else { 2 };
             assert_eq!((problems(&interrupted), problems(&unrecovered)), (expected, 1), "{kind:?}");
         }
     }

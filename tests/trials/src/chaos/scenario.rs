@@ -4,7 +4,6 @@ use super::{
     audience::{Audience, StreamWithKey, probe, stall},
     feeds::Feeds,
     observer::{Control, Observer, watch},
-    programs::Programs,
     row::{DRAIN, FREEZE, Kind, Row},
     tally::{At, longest_admission_gap, losses},
 };
@@ -39,7 +38,6 @@ pub(crate) struct Runner<'a> {
     /// Streams that new publishers use.
     pub(crate) spare: Vec<StreamWithKey>,
     pub(crate) redis_outage: Duration,
-    pub(crate) programs: Option<Programs>,
 }
 
 /// A fault and the processes that it affects.
@@ -94,13 +92,9 @@ impl Runner<'_> {
             Kind::Redis => format!("{} s", self.redis_outage.as_secs()),
             Kind::Partition | Kind::Freeze => format!("{} for {} s", fault.name, FREEZE.as_secs()),
             Kind::Drain => format!("{} in {} s", fault.name, DRAIN.as_secs()),
-            Kind::Node
-            | Kind::Restart
-            | Kind::Prober
-            | Kind::Postgres
-            | Kind::Edge
-            | Kind::Upgrade
-            | Kind::Rollback => fault.name.clone(),
+            Kind::Node | Kind::Restart | Kind::Prober | Kind::Postgres | Kind::Edge | Kind::Upgrade => {
+                fault.name.clone()
+            }
         };
         say::note(&format!("chaos: {} ({target})", kind.title()));
         let row = match self.measure(&fault, &placements).await {
@@ -134,7 +128,7 @@ impl Runner<'_> {
             Kind::Redis => fault_at("redis", None),
             Kind::Postgres => fault_at("postgres", None),
             Kind::Edge => fault_at(&format!("edge-{}", self.cluster.plan().options.shape.edges - 1), None),
-            Kind::Upgrade | Kind::Rollback => Fault { silent: BTreeSet::new(), ..fault_at("all services", None) },
+            Kind::Upgrade => Fault { silent: BTreeSet::new(), ..fault_at("all services", None) },
             Kind::Partition => fault_at(&format!("control-{}", self.cluster.plan().options.shape.controls - 1), None),
         }
     }
@@ -178,7 +172,7 @@ impl Runner<'_> {
             expected = self.audience.shared.edges.on(&edge);
             expected.extend(self.audience.of_streams(&affected));
         }
-        if matches!(fault.kind, Kind::Upgrade | Kind::Rollback) {
+        if fault.kind == Kind::Upgrade {
             expected = (0..self.audience.size()).collect();
         }
         let began = self.audience.shared.began;
@@ -203,9 +197,6 @@ impl Runner<'_> {
             }
         }
         self.feeds.settled(RECOVERY_TIMEOUT).await;
-        if let (Some(programs), Kind::Upgrade | Kind::Rollback) = (&self.programs, fault.kind) {
-            programs.check_running(&self.observer).await?;
-        }
         Ok(Row {
             failed: None,
             feeds: self.feeds.losses(|stream| fault.node.is_some() && affected.contains(stream)),
@@ -266,8 +257,8 @@ impl Runner<'_> {
                 });
                 return Ok(Recovery { detect, lasted: Duration::ZERO, fault_ended: died, converged });
             }
-            Kind::Upgrade | Kind::Rollback => {
-                self.upgrade(fault.kind).await?;
+            Kind::Upgrade => {
+                self.upgrade().await?;
                 let fault_ended: At = began.elapsed();
                 let lasted = fault_ended.saturating_sub(injected);
                 let converged = self.until_recovered(&self.observer).await;
@@ -322,18 +313,12 @@ impl Runner<'_> {
             }
             Kind::Edge => until_fewer(responsive, "/v1/edges", usize::from(shape.edges)).await,
             Kind::Redis => until_redis_is_missed(responsive).await,
-            Kind::Postgres | Kind::Restart | Kind::Upgrade | Kind::Rollback => None,
+            Kind::Postgres | Kind::Restart | Kind::Upgrade => None,
         }
     }
 
-    /// As docs/operations.md says: install the new programs, migrate, then restart one process after the other. SIGTERM lets an edge drain.
-    async fn upgrade(&mut self, kind: Kind) -> anyhow::Result<()> {
-        if let Some(programs) = &self.programs {
-            programs.install_for(kind)?;
-            if kind == Kind::Upgrade {
-                self.cluster.migrate().await?;
-            }
-        }
+    /// Restarts one process after the other, as for a patch release. SIGTERM lets an edge drain.
+    async fn upgrade(&mut self) -> anyhow::Result<()> {
         let shape = self.cluster.plan().options.shape;
         let controls = (0..shape.controls).map(|at| format!("control-{at}"));
         for name in controls.chain((0..shape.edges).map(|at| format!("edge-{at}"))) {
@@ -358,7 +343,7 @@ impl Runner<'_> {
     async fn restore(&mut self, fault: &Fault) -> anyhow::Result<()> {
         let name = fault.name.as_str();
         match fault.kind {
-            Kind::Redis | Kind::Postgres | Kind::Upgrade | Kind::Rollback => {}
+            Kind::Redis | Kind::Postgres | Kind::Upgrade => {}
             Kind::Partition => self.cluster.children().signal(name, Signal::CONT)?,
             Kind::Freeze | Kind::Restart => self.until_up(name).await?,
             Kind::Node | Kind::Prober | Kind::Edge => {

@@ -1,6 +1,6 @@
 //! The impact of an attack on live streams. Pure.
 
-use crate::expected::{Machine, Violation};
+use crate::expected::Violation;
 use std::time::Duration;
 
 /// The longest gap between frames that a player's buffer hides.
@@ -70,7 +70,6 @@ pub struct Row {
     pub memory: Memory,
     /// The longest scheduling delay of this process.
     pub stall: Duration,
-    pub machine: Machine,
 }
 
 impl Row {
@@ -89,20 +88,19 @@ impl Row {
                 problems.push(Violation::Wrong(format!("{name} ended")));
                 continue;
             }
-            if flow.longest() > LONGEST_MAX {
-                problems.push(Violation::Late(format!("{name} froze for {} ms", flow.longest().as_millis())));
-            }
+            let freeze = format!("{name} froze for {} ms", flow.longest().as_millis());
+            problems.extend(Violation::of_time(flow.longest(), LONGEST_MAX, &freeze));
             let frames = u64::try_from(flow.gaps.len()).unwrap_or(u64::MAX);
-            if flow.lost * 1_000 > frames * LOST_MAX_PER_MILLE {
-                problems.push(Violation::Late(format!("{name} lost {} of {frames} frames", flow.lost)));
-            }
+            let loss = format!("{name} lost {} of {frames} frames", flow.lost);
+            let is_rare = flow.lost * 1_000 <= frames * LOST_MAX_PER_MILLE;
+            problems.extend(Violation::of(flow.lost <= frames, is_rare, &loss));
         }
         let grown = self.memory.peak.saturating_sub(self.memory.before);
         if grown > GROWTH_MAX {
             problems.push(Violation::Wrong(format!("the edge's memory grew by {} MiB", grown >> 20)));
         }
         if self.stall > STALL_MAX {
-            problems.push(Violation::Late(format!("the measuring process stalled for {} ms", self.stall.as_millis())));
+            problems.push(Violation::Slow(format!("the measuring process stalled for {} ms", self.stall.as_millis())));
         }
         problems
     }

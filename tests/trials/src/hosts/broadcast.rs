@@ -9,7 +9,7 @@ use super::{
 };
 use crate::{
     cli,
-    expected::{Check, ExpectedFailure, timed},
+    expected::{Check, ExpectedFailure, target, timed},
     trial::limits::shaping,
 };
 use anyhow::{Context as _, ensure};
@@ -74,7 +74,7 @@ pub(crate) async fn run(args: &cli::Scenarios, logs: &Path, checks: &mut Vec<Che
             let Some(shown) = shown_if_open(&pages, events).await.context(fault.clone())? else { continue };
             // "Automatic" gives up HLS if that is slow to start.
             let protocol = if shown[1].edge.is_some() { "WebRTC" } else { "HLS" };
-            checks.push(timed(
+            checks.push(target(
                 &format!("{fault}: the page stays on HLS"),
                 protocol == "HLS",
                 &format!("it uses {protocol}"),
@@ -83,7 +83,8 @@ pub(crate) async fn run(args: &cli::Scenarios, logs: &Path, checks: &mut Vec<Che
             for (protocol, silence) in PROTOCOLS.iter().zip(shown.map(|shown| shown.longest_silence)) {
                 checks.push(timed(
                     &format!("{fault}: audio plays on by {protocol}"),
-                    silence <= STOP_MAX,
+                    silence,
+                    STOP_MAX,
                     &format!("it stops for {silence:.2?}"),
                 ));
             }

@@ -1,7 +1,7 @@
-//! The cases, and the checks that are known to fail.
+//! The cases.
 //!
 //! A case first sees that what it will check works without the fault. If that does not hold, or the fault does not take effect, it returns
-//! an error, which no expected failure excuses.
+//! an error.
 
 mod access;
 mod bare_hls;
@@ -15,16 +15,9 @@ pub(super) mod table;
 use super::{clients::Lab, deployment::Failure, redundancy::Standby};
 use crate::{
     cli::HostsCase,
-    expected::{Check, ExpectedFailure, Violation, check, in_time, incomplete, measure, timed, too_slow},
+    expected::{Check, LIVE_PERCENT_MIN, SLACK, check, incomplete, measure, share, target, timed, with_target},
 };
 use nodes::NodeFault;
-
-pub(super) const EXPECTED_FAILURES: &[ExpectedFailure] = &[];
-
-/// Whether the case's load is the given number of publishers.
-pub(super) const fn is_scaled(case: HostsCase) -> bool {
-    matches!(case, HostsCase::NodeKilled | HostsCase::NodeFrozen | HostsCase::NodeRestarted | HostsCase::NodeDrained)
-}
 
 pub(super) async fn play(case: HostsCase, publishers: u16, lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     match case {

@@ -5,7 +5,7 @@ use super::{
     network::{CORE_PUBLIC, Host, Network},
 };
 use crate::{
-    expected::{Check, check, in_time, too_slow},
+    expected::{Check, SLACK, check, with_target},
     matrix::{
         Browser, Programme, Tab, ffmpeg, poll,
         signal::{self, FRAME_BYTES, HEIGHT, WIDTH},
@@ -91,9 +91,8 @@ impl Lab {
 
     async fn go_live(&self, created: NewStream, edge: Host, video: &'static str) -> anyhow::Result<Broadcast> {
         let encoder = self.publish(&created, edge, video).await?;
-        let live = poll(HEALTHY_TIMEOUT, async || self.live(&created).await)
-            .await
-            .context(too_slow("the stream does not go live"))?;
+        let live =
+            poll(HEALTHY_TIMEOUT, async || self.live(&created).await).await.context("the stream does not go live")?;
         let node = Host::NODES.into_iter().find(|node| live.node.as_ref().is_some_and(|id| id.as_str() == node.name()));
         Ok(Broadcast {
             id: created.stream.id.to_string(),
@@ -218,14 +217,14 @@ impl Player {
         self.progress().frames >= wanted
     }
 
-    /// The same as a check. An open session without video is late, but one that is refused or ends is a fault.
-    pub(super) async fn plays(&self, name: &str, timeout: Duration) -> Check {
-        let advances = self.advances(timeout).await;
-        if self.progress().ended {
-            check(name, advances, "the session has ended")
-        } else {
-            in_time(name, advances, "no video")
+    /// The same as a check, with `target` as the time that it should take.
+    pub(super) async fn plays(&self, name: &str, target: Duration) -> Check {
+        let start = Instant::now();
+        if !self.advances(target + SLACK).await {
+            return check(name, false, if self.progress().ended { "the session has ended" } else { "no video" });
         }
+        let took = start.elapsed();
+        with_target(name, true, took <= target, &format!("it takes {took:.1?}"))
     }
 
     /// The longest time without a new frame during `duration`.
@@ -247,10 +246,7 @@ impl Player {
 
     /// The precondition of most cases.
     pub(super) async fn playing(self, name: &str) -> anyhow::Result<Self> {
-        ensure!(
-            self.advances(HEALTHY_TIMEOUT).await,
-            too_slow(format!("{name} does not play, even without the fault"))
-        );
+        ensure!(self.advances(HEALTHY_TIMEOUT).await, "{name} does not play, even without the fault");
         Ok(self)
     }
 }

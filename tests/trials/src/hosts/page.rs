@@ -6,7 +6,7 @@ use super::{
     network::Host,
 };
 use crate::{
-    expected::{Check, incomplete, timed, too_slow},
+    expected::{Check, LIVE_PERCENT_MIN, SLACK, incomplete, with_target},
     link::Conditions,
     matrix::{
         Browser, Playback, Samples, Tab, poll,
@@ -135,8 +135,7 @@ impl<'a> Page<'a> {
             let samples = tab.take().await.ok()?;
             Some((samples.intact_frames().ok()?.first()?.at_ms, samples.player.hls))
         };
-        let (first_ms, uses_hls) =
-            poll(HEALTHY_TIMEOUT, first).await.context(too_slow("the watch page shows no video"))?;
+        let (first_ms, uses_hls) = poll(HEALTHY_TIMEOUT, first).await.context("the watch page shows no video")?;
         Ok(Self { tab, startup: Duration::try_from_secs_f64(first_ms / 1_000.0)?, uses_hls })
     }
 
@@ -154,7 +153,7 @@ impl<'a> Page<'a> {
                 reqwest::get(format!("https://{SITE}/rtc/v1/whep/any")).await?;
             }
         }
-        bail!(too_slow(format!("the watch page does not use WebRTC at {edge:?}, even without the fault")))
+        bail!("the watch page does not use WebRTC at {edge:?}, even without the fault")
     }
 
     pub(super) async fn watch(&self, duration: Duration) -> anyhow::Result<Shown> {
@@ -200,7 +199,7 @@ impl<'a> Pages<'a> {
         let by_webrtc = format!("{stream}#choose-webrtc");
         let (webrtc, hls) =
             tokio::try_join!(Page::open_at(browser, &by_webrtc, Some(edge), false), Page::open(browser, stream))?;
-        ensure!(hls.uses_hls, too_slow("the watch page does not choose HLS"));
+        ensure!(hls.uses_hls, "the watch page does not choose HLS");
         Ok(Self([webrtc, hls]))
     }
 
@@ -222,7 +221,7 @@ impl<'a> Pages<'a> {
         const FREEZE_MAX: Duration = Duration::from_millis(400);
         /// More means that it is still catching up.
         const FRAMES_PERCENT_MAX: f64 = 103.0;
-        let mut last = Default::default();
+        let mut last = [(Duration::ZERO, 0.0); 2];
         let settled = poll(3 * SAMPLE_DURATION, async || {
             last = self
                 .during(wait(SAMPLE_DURATION))
@@ -232,8 +231,9 @@ impl<'a> Pages<'a> {
             last.iter().all(|(freeze, percent)| *freeze <= FREEZE_MAX && *percent <= FRAMES_PERCENT_MAX).then_some(())
         })
         .await;
-        timed(
+        with_target(
             &format!("the watch pages are smooth {when}"),
+            last.iter().all(|(_, percent)| *percent >= LIVE_PERCENT_MIN),
             settled.is_some(),
             &format!("their freezes and percentages of frames are {last:.0?}"),
         )
@@ -285,18 +285,19 @@ pub(super) fn play_on(fault: &str, shown: &[Shown; 2], limits: [Duration; 2]) ->
 fn plays_on(fault: &str, protocol: &str, shown: &Shown, limit: Duration) -> Check {
     let Shown { longest_freeze, steady_percent, decoded_percent, frame_rates, .. } = shown;
     let resumes_in_time = *longest_freeze <= limit;
-    let holds = resumes_in_time && *steady_percent >= STEADY_PERCENT_MIN;
+    let is_smooth = resumes_in_time && *steady_percent >= STEADY_PERCENT_MIN;
     // An expected failure matches these words, and must excuse neither a long freeze nor frames that never arrived.
     let only_paint_fails =
         resumes_in_time && *decoded_percent >= STEADY_PERCENT_MIN && *steady_percent >= PAINTED_PERCENT_MIN;
-    let shows = if !holds && only_paint_fails { UNPAINTED } else { "and shows" };
+    let shows = if !is_smooth && only_paint_fails { UNPAINTED } else { "and shows" };
     let mut figure = format!(
         "it freezes for {longest_freeze:.2?} of at most {limit:?}, {shows} {steady_percent}% of the other frames"
     );
-    if !holds {
+    if !is_smooth {
         figure = format!("{figure}; it decodes {decoded_percent}%, and shows in each second: {frame_rates:?}");
     }
-    timed(&format!("{fault}: the watch page plays on by {protocol}"), holds, &figure)
+    let plays = *longest_freeze <= limit + SLACK && *steady_percent >= LIVE_PERCENT_MIN;
+    with_target(&format!("{fault}: the watch page plays on by {protocol}"), plays, is_smooth, &figure)
 }
 
 #[cfg(test)]

@@ -5,7 +5,12 @@ use super::{
     judge::{Fault, Verdict},
     tracks,
 };
-use crate::expected::{Machine, Violation};
+use crate::expected::{LIVE_PERCENT_MIN, SLACK, Violation};
+
+/// A browser on a busy machine shifts audio against video, but not by this much.
+const LIVE_SYNC_MAX_MS: f64 = 250.0;
+/// Nor does it play this much faster or slower than real time.
+const LIVE_SPEED_ERROR_MAX: f64 = 0.4;
 
 #[derive(Debug, Clone)]
 pub(crate) struct Cell {
@@ -25,13 +30,12 @@ pub(crate) struct Row {
     pub(crate) cells: Vec<Cell>,
     /// Whether the watch page played by HLS rather than WebRTC.
     pub(crate) page_used_hls: bool,
-    pub(crate) machine: Machine,
 }
 
 impl Row {
     pub(crate) fn new(case: &Case, verdicts: impl IntoIterator<Item = (Subject, Verdict)>) -> Self {
         let cells = verdicts.into_iter().map(|(subject, verdict)| Cell { subject, verdict }).collect();
-        Self { case: case.clone(), cells, page_used_hls: false, machine: Machine::Quiet }
+        Self { case: case.clone(), cells, page_used_hls: false }
     }
 
     /// A case that had no stream to play.
@@ -79,22 +83,25 @@ impl Row {
     }
 }
 
-/// Classifies the fault of a client that drops what comes late.
+/// Classifies the fault of a client that drops what comes late. A small loss or delay only misses a target.
 pub(super) fn in_real_time(fault: &Fault) -> Violation {
-    let is_late = matches!(
-        fault,
-        Fault::MissingFrames { .. }
-            | Fault::Stall(_)
-            | Fault::Freeze(_)
-            | Fault::Skip(_)
-            | Fault::Latency(_)
-            | Fault::Speed(_)
-            | Fault::WrongTones(_)
-            | Fault::Dropout(_)
-            | Fault::OutOfSync(_)
-            | Fault::Late(_)
-    );
-    if is_late { Violation::Late(fault.to_string()) } else { Violation::Wrong(fault.to_string()) }
+    let is_small = match *fault {
+        Fault::MissingFrames { shown, expected } => 100.0 * f64::from(shown) >= LIVE_PERCENT_MIN * f64::from(expected),
+        Fault::WrongTones(right_percent) => right_percent >= LIVE_PERCENT_MIN,
+        Fault::Stall(ms) | Fault::Freeze(ms) | Fault::Skip(ms) | Fault::Latency(ms) | Fault::Dropout(ms) => {
+            ms <= SLACK.as_secs_f64() * 1_000.0
+        }
+        Fault::Speed(speed) => (speed - 1.0).abs() <= LIVE_SPEED_ERROR_MAX,
+        Fault::OutOfSync(ms) => ms.abs() <= LIVE_SYNC_MAX_MS,
+        Fault::Slow(_) => true,
+        Fault::NoVideo
+        | Fault::NoAudio
+        | Fault::Damaged(_)
+        | Fault::Reordered(_)
+        | Fault::Other(_)
+        | Fault::Untested(_) => false,
+    };
+    if is_small { Violation::Slow(fault.to_string()) } else { Violation::Wrong(fault.to_string()) }
 }
 
 #[cfg(test)]
@@ -102,16 +109,23 @@ mod tests {
     use super::*;
     use crate::matrix::cases::control;
 
-    fn is_late(output: Output, fault: Fault) -> bool {
+    fn fails(output: Output, fault: Fault) -> bool {
         let row = Row::new(&control(), [(Subject::Output(output), fault.into())]);
-        matches!(row.violations(&row.cells[0])[..], [Violation::Late(_)])
+        matches!(row.violations(&row.cells[0])[..], [Violation::Wrong(_)])
     }
 
     #[test]
-    fn only_timing_faults_are_attributed_to_load() {
-        assert!(is_late(Output::Page, Fault::Freeze(600.0)));
-        assert!(is_late(Output::Flv, Fault::Stall(600.0)));
-        assert!(!is_late(Output::Page, Fault::Damaged(1)));
-        assert!(!is_late(Output::Recording, Fault::Freeze(600.0)));
+    fn only_a_live_clients_small_losses_and_delays_pass() {
+        assert!(!fails(Output::Page, Fault::Freeze(600.0)));
+        assert!(!fails(Output::Flv, Fault::Stall(600.0)));
+        assert!(!fails(Output::Whep, Fault::WrongTones(90.0)));
+        assert!(fails(Output::Flv, Fault::Stall(5_100.0)));
+        assert!(fails(Output::Flv, Fault::WrongTones(90.0)));
+        assert!(fails(Output::Whep, Fault::WrongTones(0.0)));
+        assert!(fails(Output::Whep, Fault::OutOfSync(-300.0)));
+        assert!(fails(Output::Whep, Fault::Speed(0.5)));
+        assert!(fails(Output::Page, Fault::MissingFrames { shown: 89, expected: 180 }));
+        assert!(fails(Output::Page, Fault::Damaged(1)));
+        assert!(fails(Output::Recording, Fault::Freeze(600.0)));
     }
 }

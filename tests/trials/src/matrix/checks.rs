@@ -10,10 +10,7 @@ use super::{
     low_latency, nodes,
     viewers::{Capture, Schedule, capture_file, finish_recording, in_browser, trace},
 };
-use crate::{
-    expected::too_slow,
-    media::{self, MediaError, PlayOptions},
-};
+use crate::media::{self, PlayOptions};
 use anyhow::{Context as _, ensure};
 use proto::session::{Protocol, Role};
 use reqwest::Method;
@@ -266,17 +263,13 @@ async fn startup(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<Verd
     let local_ip = Some(stream.lab.ingest_rtc.ip());
     let started = Instant::now();
     let viewer = media::play(PlayOptions { url: stream.whep_url(), local_ip, ..PlayOptions::default() }).await?;
-    viewer.until(STARTUP_TIMEOUT, |stats| stats.keyframes > 0).await.map_err(late_if_timed_out)?;
+    viewer.until(STARTUP_TIMEOUT, |stats| stats.keyframes > 0).await?;
     let wait_ms = started.elapsed().as_secs_f64() * 1_000.0;
-    let stats = viewer.until(STARTUP_TIMEOUT, |stats| stats.keyframes > 1).await.map_err(late_if_timed_out)?;
+    let stats = viewer.until(STARTUP_TIMEOUT, |stats| stats.keyframes > 1).await?;
     viewer.stop().await?;
     let gop = stream.case.window.len() as u64 * u64::from(stream.case.clip.frame_rate);
     ensure!(stats.frames_video > gop && stats.gaps + stats.frames_bad == 0, "the first GOP is incomplete");
     Ok(if wait_ms > judge::FREEZE_MAX_MS { Fault::Stall(wait_ms).into() } else { Verdict::default() })
-}
-
-fn late_if_timed_out(error: MediaError) -> anyhow::Error {
-    if matches!(error, MediaError::Timeout { .. }) { too_slow(error.to_string()).into() } else { error.into() }
 }
 
 /// A WHEP viewer who joins in the middle of a pause must get a keyframe.
@@ -284,7 +277,7 @@ async fn still_viewer(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result
     sleep_until(schedule.start - Duration::from_secs(STILL.len() as u64 / 2)).await;
     let local_ip = Some(stream.lab.ingest_rtc.ip());
     let viewer = media::play(PlayOptions { url: stream.whep_url(), local_ip, ..PlayOptions::default() }).await?;
-    viewer.until(STILL_START_TIMEOUT, |stats| stats.keyframes > 0).await.map_err(late_if_timed_out)?;
+    viewer.until(STILL_START_TIMEOUT, |stats| stats.keyframes > 0).await?;
     Ok(viewer.stop().await.map(drop)?)
 }
 
@@ -342,9 +335,6 @@ async fn str0m(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<Verdic
     sleep_until(schedule.end + Duration::from_secs_f64(judge::FREEZE_MAX_MS / 1_000.0)).await;
     let after = viewer.stop().await?;
     ensure!(after.frames_bad == before.frames_bad, "frames are malformed");
-    if after.gaps != before.gaps {
-        return Ok(Fault::Late("packets are missing".into()).into());
-    }
     let seconds = stream.case.window.end - stream.case.window.start;
     let tracks = [
         (after.frames_video - before.frames_video, seconds * stream.case.clip.frame_rate),
@@ -352,6 +342,7 @@ async fn str0m(stream: &Stream<'_>, schedule: Schedule) -> anyhow::Result<Verdic
     ];
     Ok(match tracks.into_iter().find(|&(shown, expected)| !judge::enough_frames(shown, expected.into())) {
         Some((shown, expected)) => Fault::MissingFrames { shown: shown.try_into()?, expected }.into(),
+        None if after.gaps != before.gaps => Fault::Slow("packets are missing".into()).into(),
         None => Verdict::default(),
     })
 }

@@ -4,7 +4,6 @@ use super::{
     judge::{Frame, Playback},
     signal::{self, Chunk, HEIGHT, SAMPLE_RATE, WIDTH},
 };
-use crate::expected::{EXIT_INCONCLUSIVE, too_slow};
 use anyhow::{Context as _, ensure};
 use std::{
     ffi::OsStr,
@@ -49,11 +48,9 @@ pub(crate) async fn run(command: &mut Command) -> anyhow::Result<Vec<u8>> {
     Ok(output.stdout)
 }
 
-/// Fails with the last message of `log` unless the program succeeded. A script reports lateness with [`EXIT_INCONCLUSIVE`].
+/// Fails with the last message of `log` unless the program succeeded.
 pub(super) fn ensure_success(status: ExitStatus, log: &[u8]) -> anyhow::Result<()> {
-    let message = last_message(&String::from_utf8_lossy(log));
-    ensure!(status.code() != Some(EXIT_INCONCLUSIVE.into()), too_slow(message));
-    ensure!(status.success(), "{message}");
+    ensure!(status.success(), "{}", last_message(&String::from_utf8_lossy(log)));
     Ok(())
 }
 
@@ -110,7 +107,6 @@ fn parse(index: &str, mut video: &[u8], mut audio: &[u8]) -> Option<Playback> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::expected::TooSlow;
 
     #[test]
     fn the_index_gives_each_packet_its_time() {
@@ -119,16 +115,6 @@ mod tests {
         assert_eq!((playback.frames[0].at_ms, playback.frames[0].number), (33.0, Some(7)));
         assert_eq!((playback.audio[0].at_ms, &playback.audio[0].samples[..]), (100.0, &[[1, -1]][..]));
         assert!(parse(index, &[], &[]).is_none());
-    }
-
-    #[tokio::test]
-    async fn only_the_inconclusive_exit_status_means_lateness() {
-        let exit = async |status: u8| run(program("sh", "-c").arg(format!("echo no video >&2; exit {status}"))).await;
-        let late = exit(EXIT_INCONCLUSIVE).await.unwrap_err();
-        assert!(late.is::<TooSlow>());
-        assert_eq!(late.to_string(), "no video");
-        assert!(!exit(1).await.unwrap_err().is::<TooSlow>());
-        assert!(exit(0).await.is_ok());
     }
 
     #[test]

@@ -81,9 +81,9 @@ pub(crate) enum Fault {
     OutOfSync(f64),
     #[error("no data arrives for {0:.0} ms")]
     Stall(f64),
-    /// Something else was late, or lost live.
+    /// Something else missed its target for speed.
     #[error("{0}")]
-    Late(String),
+    Slow(String),
     /// The product did something else wrong.
     #[error("{0}")]
     Other(String),
@@ -104,8 +104,7 @@ pub(crate) struct Verdict {
 
 impl From<anyhow::Error> for Fault {
     fn from(error: anyhow::Error) -> Self {
-        let message = format!("{error:#}");
-        if error.is::<crate::expected::TooSlow>() { Self::Late(message) } else { Self::Other(message) }
+        Self::Other(format!("{error:#}"))
     }
 }
 

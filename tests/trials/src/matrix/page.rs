@@ -1,4 +1,4 @@
-//! The results, for a terminal and as `.keystone/reports/matrix.md`. Pure.
+//! The results, for a terminal and as Markdown. Pure.
 
 use super::{
     case::{Output, Subject},
@@ -9,7 +9,7 @@ use std::time::Duration;
 
 const TOP: &str = "# What plays where
 
-`make matrix` writes this page. It publishes each input below, plays it on every output, and judges the result as a viewer would.
+`keystone-trials matrix` writes this page. It publishes each input below, plays it on every output, and judges the result as a viewer would.
 A passing cell shows the share of frames played and the offset of audio from video in milliseconds. For WebRTC, `raw` is that offset as
 played, before Chromium's own lag is subtracted. A cell with – was not played.
 
@@ -61,9 +61,10 @@ impl Outcome {
         for row in &self.rows {
             for cell in &row.cells {
                 let name = format!("{}, {}", row.case.name, cell.subject.title());
-                results.add(&name, &row.violations(cell), &[], row.machine);
+                results.add(&name, &row.violations(cell), &[]);
             }
         }
+        results.skipped.clone_from(&self.skipped);
         results
     }
 

@@ -16,7 +16,7 @@ use super::{
 use crate::{
     cli::{self, HlsInput, HlsPlayer},
     expected::{ExpectedFailure, Results, Violation},
-    trial::{self, Interference, Place},
+    trial::{self, Place},
 };
 use anyhow::Context as _;
 use clap::ValueEnum;
@@ -162,9 +162,9 @@ async fn play_live(
     }
 }
 
-/// Load excuses only the frames and audio that a player drops to keep up. FFmpeg drops none.
+/// A player may drop some frames and audio to keep up, but no caption. FFmpeg drops nothing.
 fn in_recording(player: HlsPlayer, fault: &Fault) -> Violation {
-    if player == HlsPlayer::Ffmpeg || matches!(fault, Fault::Late(_)) {
+    if player == HlsPlayer::Ffmpeg || matches!(fault, Fault::Slow(_)) {
         Violation::Wrong(fault.to_string())
     } else {
         in_real_time(fault)
@@ -201,7 +201,6 @@ async fn report(
     classify: impl Fn(&Fault) -> Violation,
     results: &mut Results,
 ) {
-    let interference = Interference::watch();
     let verdict = case.await.unwrap_or_else(|error| Fault::from(error).into());
     let faults: Vec<_> = verdict.faults.iter().map(ToString::to_string).collect();
     say::out(&match verdict.frames_percent.filter(|_| faults.is_empty()) {
@@ -209,7 +208,7 @@ async fn report(
         None => format!("{label}: MISSED {}", faults.join(", ")),
     });
     let violations: Vec<_> = verdict.faults.iter().map(classify).collect();
-    results.add(label, &violations, &KNOWN, interference.finish());
+    results.add(label, &violations, &KNOWN);
 }
 
 async fn play(place: &Place, player: HlsPlayer, start: Start<'_>, label: &str) -> anyhow::Result<Verdict> {
@@ -300,11 +299,11 @@ mod tests {
 
     #[test]
     fn load_does_not_excuse_the_content_of_a_recording() {
-        let caption = Fault::Late("a caption".into());
+        let caption = Fault::Slow("a caption".into());
         let freeze = Fault::Freeze(600.0);
-        assert!(matches!(in_real_time(&caption), Violation::Late(_)));
+        assert!(matches!(in_real_time(&caption), Violation::Slow(_)));
         assert!(matches!(in_recording(HlsPlayer::Shaka, &caption), Violation::Wrong(_)));
-        assert!(matches!(in_recording(HlsPlayer::Shaka, &freeze), Violation::Late(_)));
+        assert!(matches!(in_recording(HlsPlayer::Shaka, &freeze), Violation::Slow(_)));
         assert!(matches!(in_recording(HlsPlayer::Ffmpeg, &freeze), Violation::Wrong(_)));
     }
 

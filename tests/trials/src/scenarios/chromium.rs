@@ -5,13 +5,10 @@ use super::{
     requests::{self, Requests},
     staff,
 };
-use crate::{
-    expected::too_slow,
-    matrix::{
-        Browser, Concealment, Playback, Programme, Samples, Tab, ffmpeg, poll,
-        signal::{self, BLOCK_MS, Layout, Tones},
-        unroll,
-    },
+use crate::matrix::{
+    Browser, Concealment, Playback, Programme, Samples, Tab, ffmpeg, poll,
+    signal::{self, BLOCK_MS, Layout, Tones},
+    unroll,
 };
 use anyhow::Context as _;
 use reqwest::Url;
@@ -75,7 +72,7 @@ impl<'a> WatchPage<'a> {
             frames.extend(self.take().await.ok()?.intact_frames().ok()?);
             frames.get(1).map(|frame| frame.at_ms)
         });
-        Ok(Duration::try_from_secs_f64(second_frame.await.context(too_slow("Chromium shows no video"))? / 1_000.0)?)
+        Ok(Duration::try_from_secs_f64(second_frame.await.context("Chromium shows no video")? / 1_000.0)?)
     }
 
     /// What was played since the last call of this or of [`Self::until_playing`].

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     cli,
-    expected::{Check, incomplete, measure, timed, too_slow},
+    expected::{Check, incomplete, measure, timed},
     history::History,
     matrix::{ffmpeg, poll},
 };
@@ -183,12 +183,13 @@ impl Month {
             let records =
                 async || self.timeline(stream).await.ok()?.spans.pop().filter(|span| span.to > since + SEGMENT_MAX);
             let left = RESUME_TIMEOUT.saturating_sub((now() - since).unsigned_abs());
-            poll(left, records).await.with_context(|| too_slow(format!("{name}: camera {number} does not record")))?;
+            poll(left, records).await.with_context(|| format!("{name}: camera {number} does not record"))?;
         }
         let waited = (now() - since).unsigned_abs();
         checks.push(timed(
             &format!("{name}.records"),
-            waited <= RESUME_TIMEOUT,
+            waited,
+            RESUME_TIMEOUT,
             &format!("all record after {waited:.1?}"),
         ));
         Ok(now())

@@ -5,7 +5,7 @@ use super::{
     installation::{Installation, Invitation},
 };
 use crate::{
-    expected::{Check, measure, timed},
+    expected::{Check, measure, target},
     matrix::poll,
 };
 use anyhow::Context as _;
@@ -104,7 +104,7 @@ fn judge(people: &[Attendee], watched: &BTreeMap<&str, Duration>) -> Check {
     let figure = format!(
         "{rows} rows; {right} of {all} people are within {ERROR_MAX:?}, the worst {worst:.1?}; Chromium is {chromium}"
     );
-    // Chromium is expected to play without a stall, so too little live time is lateness. Light pages know what they have played.
+    // Chromium is expected to play without a stall, so too little live time only misses a target. Light pages know what they have played.
     let has_stalled = |person: &Attendee| {
         person.email.as_deref() == Some(CHROMIUM_EMAIL)
             && person.replay_seconds == 0
@@ -113,7 +113,7 @@ fn judge(people: &[Attendee], watched: &BTreeMap<&str, Duration>) -> Check {
                 .is_some_and(|time| Duration::from_secs(person.live_seconds) + ERROR_MAX < *time)
     };
     if rows == all && right + 1 == all && people.iter().any(has_stalled) {
-        return timed("attendance", false, &figure);
+        return target("attendance", false, &figure);
     }
     measure("attendance", right == all && rows == all, &figure)
 }

@@ -10,7 +10,7 @@ use super::{
     staff::{self, Employee},
 };
 use crate::{
-    expected::{Check, incomplete, measure, timed},
+    expected::{Check, incomplete, measure, share, target, timed},
     matrix::{Programme, poll},
     trial::{limits::SOCKET_BUFFER_BYTES, usage::Usage},
 };
@@ -96,7 +96,7 @@ async fn play(
     phases.end("arriving")?;
     sleep(WAITING).await;
     let open = pages.iter().filter(|page| page.is_open()).count();
-    checks.push(timed("waiting", open == pages.len(), &format!("{open} of {viewers} pages are open")));
+    checks.push(measure("waiting", open == pages.len(), &format!("{open} of {viewers} pages are open")));
     phases.end("waiting")?;
 
     let programme = Programme::start(&installation.root, VIDEO).await?;
@@ -170,7 +170,7 @@ async fn start(
     checks: &mut Vec<Check>,
 ) -> anyhow::Result<Duration> {
     let check = match page.until_playing(PLAY_TIMEOUT.saturating_sub(since.elapsed())).await {
-        Ok(_) => timed(name, since.elapsed() <= PLAY_TIMEOUT, &format!("plays after {:.1?}", since.elapsed())),
+        Ok(_) => timed(name, since.elapsed(), PLAY_TIMEOUT, &format!("plays after {:.1?}", since.elapsed())),
         Err(error) => incomplete(name, &error),
     };
     checks.push(check);
@@ -182,7 +182,7 @@ async fn start(
 
 fn decoded(name: &str, Shown { video_missing_percent: video, audio_missing_percent: audio, .. }: Shown) -> Check {
     let figure = format!("misses {video:.2}% of frames and {audio:.2}% of audio");
-    timed(name, video.max(audio) <= MISSING_PERCENT_MAX, &figure)
+    share(name, 100.0 - video.max(audio), 100.0 - MISSING_PERCENT_MAX, &figure)
 }
 
 fn judge(records: &[Record], started: Instant, ended: Instant) -> Vec<Check> {
@@ -233,7 +233,10 @@ fn played(name: &str, viewers: &[Viewing]) -> [Check; 2] {
         "{served} of {all} get 99%; the worst miss {video:.2}% of frames and {audio:.2}% of audio; \
          the longest gap in video was {length:.1?}, until {ended_after:.1?} after the first frame"
     );
-    [timed(&format!("{name}.start"), in_time == all, &start), timed(&format!("{name}.media"), served == all, &media)]
+    [
+        measure(&format!("{name}.start"), in_time == all, &start),
+        share(&format!("{name}.media"), 100.0 - video.max(audio), 100.0 - MISSING_PERCENT_MAX, &media),
+    ]
 }
 
 /// Without this check, an audience that has fallen back to ordinary requests would pass.
@@ -244,7 +247,7 @@ fn pushed(records: &[Record]) -> Check {
         return measure("pushed", false, "no part was pushed");
     }
     let percent = 100 * pushed / (pushed + requested);
-    timed("pushed", percent >= PUSHED_PERCENT_MIN, &format!("{percent}% of the live parts were pushed"))
+    share("pushed", percent.into(), PUSHED_PERCENT_MIN.into(), &format!("{percent}% of the live parts were pushed"))
 }
 
 /// Compares Chromium with the light pages that did the same: they waited, watched and rewound.
@@ -259,5 +262,5 @@ fn alike(installation: &Installation, real: &Requests, records: &[Record]) -> an
     if !requests::have_same_kinds(real, &light) {
         return Ok(measure("alike", false, &figure));
     }
-    Ok(timed("alike", differences.is_empty(), &figure))
+    Ok(target("alike", differences.is_empty(), &figure))
 }

@@ -78,26 +78,23 @@ impl Usage {
 
 /// The fields of `/proc/PID/stat` that are needed here.
 #[derive(Debug)]
-pub(super) struct Stat {
+struct Stat {
     name: String,
-    pub(super) parent: u32,
-    pub(super) is_kernel_thread: bool,
+    parent: u32,
     /// User and system time.
-    pub(super) ticks: u64,
+    ticks: u64,
     /// The same of the children that it has waited for.
-    pub(super) reaped_ticks: u64,
+    reaped_ticks: u64,
 }
 
 impl Stat {
-    pub(super) fn parse(text: &str) -> Option<Self> {
-        const PF_KTHREAD: u64 = 0x0020_0000;
+    fn parse(text: &str) -> Option<Self> {
         let (name, rest) = text.split_once('(')?.1.rsplit_once(") ")?;
         // Numbered as in proc_pid_stat(5), where the name is the second.
         let field = |number: usize| rest.split(' ').nth(number - 3)?.parse::<u64>().ok();
         Some(Self {
             name: name.to_owned(),
             parent: field(4)?.try_into().ok()?,
-            is_kernel_thread: field(9)? & PF_KTHREAD != 0,
             ticks: field(14)? + field(15)?,
             reaped_ticks: field(16)? + field(17)?,
         })

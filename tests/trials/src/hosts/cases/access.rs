@@ -1,6 +1,6 @@
 //! Faults of the client's network.
 
-use super::{Check, check, measure, timed, too_slow};
+use super::{Check, LIVE_PERCENT_MIN, check, measure, share, timed};
 use crate::{
     hosts::{
         clients::{HEALTHY_TIMEOUT, Lab, Player, VIDEO},
@@ -27,15 +27,12 @@ const OUTAGES: [Duration; 3] = [Duration::from_secs(2), Duration::from_secs(5), 
 const AFTERMATH: Duration = Duration::from_secs(10);
 const RESUME_MAX: Duration = Duration::from_millis(1_500);
 
-/// Opens the watch page, and sees it play smoothly by WebRTC.
-async fn smooth_page<'a>(browser: &'a Browser, stream: &str) -> anyhow::Result<Page<'a>> {
+/// Opens the watch page, and sees it play by WebRTC.
+async fn playing_page<'a>(browser: &'a Browser, stream: &str) -> anyhow::Result<Page<'a>> {
     let page = Page::open(browser, stream).await?;
-    ensure!(!page.uses_hls, too_slow("the watch page does not use WebRTC, even without the fault"));
+    ensure!(!page.uses_hls, "the watch page does not use WebRTC, even without the fault");
     let percent = page.watch(SAMPLE_DURATION).await?.frames_percent;
-    ensure!(
-        percent >= FRAMES_PERCENT_MIN,
-        too_slow(format!("the watch page shows {percent}% of the frames, even without the fault"))
-    );
+    ensure!(percent >= LIVE_PERCENT_MIN, "the watch page shows {percent}% of the frames, even without the fault");
     Ok(page)
 }
 
@@ -50,7 +47,7 @@ pub(super) async fn slow_link(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
     let browser = lab.browser().await?;
     let links = lab.network.set_access(Conditions::REMOTE).await?;
-    let page = smooth_page(&browser, &broadcast.id).await?;
+    let page = playing_page(&browser, &broadcast.id).await?;
     // The queue holds 250 ms.
     lab.network.set_access(Conditions { kbps: Some(KBPS), queue_bytes: 31_250, ..Conditions::REMOTE }).await?;
     let sent = || links.iter().map(|link| link.offered_bytes(Direction::Down)).sum::<u64>();
@@ -67,8 +64,8 @@ pub(super) async fn slow_link(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
             load <= 1.2,
             &format!("it sends {load:.2} times the link's rate"),
         ),
-        timed("audio stays whole on a slow link", concealed < 2.0, &format!("{concealed:.1}% is concealed")),
-        timed("video moves on a slow link", freeze <= FREEZE_MAX, &format!("it freezes for {freeze:.1?}")),
+        share("audio stays whole on a slow link", 100.0 - concealed, 98.0, &format!("{concealed:.1}% is concealed")),
+        timed("video moves on a slow link", freeze, FREEZE_MAX, &format!("it freezes for {freeze:.1?}")),
         check(
             "the watch page says that the link is slow",
             banner == "slowConnection",
@@ -87,11 +84,11 @@ pub(super) async fn lossy_link(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
     let browser = lab.browser().await?;
     lab.network.set_access(DISTANT).await?;
-    let page = smooth_page(&browser, &broadcast.id).await?;
+    let page = playing_page(&browser, &broadcast.id).await?;
     let mut checks = Vec::new();
     let smooth = |loss: &str, percent, percent_min| {
         let name = format!("the watch page is smooth at 150 ms with {loss}");
-        timed(&name, percent >= percent_min, &format!("{percent}% of the frames are shown"))
+        share(&name, percent, percent_min, &format!("{percent}% of the frames are shown"))
     };
     for (loss_percent, percent_min) in [(1, 97.0), (5, 90.0)] {
         lab.network.set_access(Conditions { loss_percent, ..DISTANT }).await?;
@@ -99,7 +96,7 @@ pub(super) async fn lossy_link(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
         let Shown { frames_percent, concealed_percent, .. } = page.watch(2 * SAMPLE_DURATION).await?;
         checks.push(smooth(&format!("{loss_percent}% loss"), frames_percent, percent_min));
         let name = format!("audio stays whole at 150 ms with {loss_percent}% loss");
-        checks.push(timed(&name, concealed_percent < 1.0, &format!("{concealed_percent:.1}% is concealed")));
+        checks.push(share(&name, 100.0 - concealed_percent, 99.0, &format!("{concealed_percent:.1}% is concealed")));
     }
     let bursts = async {
         for _ in 0..BURSTS {
@@ -132,14 +129,14 @@ fn resumes(client: &str, outage: Duration, freeze: Duration) -> anyhow::Result<C
     ensure!(freeze > outage / 2, "the outage did not stop the video");
     let name = format!("{client} resumes soon after an outage of {outage:?}");
     let delay = freeze.saturating_sub(outage);
-    Ok(timed(&name, delay <= RESUME_MAX, &format!("video returns {delay:.1?} after the network")))
+    Ok(timed(&name, delay, RESUME_MAX, &format!("video returns {delay:.1?} after the network")))
 }
 
 pub(super) async fn outage(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
     let browser = lab.browser().await?;
     lab.network.set_access(Conditions::REMOTE).await?;
-    let page = smooth_page(&browser, &broadcast.id).await?;
+    let page = playing_page(&browser, &broadcast.id).await?;
     let mut checks = Vec::new();
     for outage in OUTAGES {
         checks.push(resumes("the watch page", outage, page.during(interrupt(lab, outage)).await?.longest_freeze)?);
@@ -184,14 +181,14 @@ pub(super) async fn one_address(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
         let viewer = studio_viewer(stream.stream.id.as_str()).await?;
         let gap = if viewer.advances(SAMPLE_DURATION).await { viewer.longest_gap(hold).await } else { SAMPLE_DURATION };
         let name = format!("a browser publishes behind one address at {ms} ms");
-        checks.push(timed(&name, gap <= GAP_MAX, &format!("its viewer's longest gap is {gap:.1?}")));
+        checks.push(timed(&name, gap, GAP_MAX, &format!("its viewer's longest gap is {gap:.1?}")));
         publisher.close().await?;
     }
     let broadcast = lab.broadcast(Host::EdgeA, VIDEO).await?;
     let shown = Page::open(&browser, &broadcast.id).await?.watch(HOLD).await?;
     let figure = format!("it freezes for {:.1?}, at {:?}", shown.longest_freeze, shown.edge);
     checks.push(measure("the watch page plays by WebRTC behind one address", shown.edge.is_some(), &figure));
-    checks.push(timed("the watch page is smooth behind one address", shown.longest_freeze <= GAP_MAX, &figure));
+    checks.push(timed("the watch page is smooth behind one address", shown.longest_freeze, GAP_MAX, &figure));
     Ok(checks)
 }
 
@@ -202,12 +199,12 @@ pub(super) async fn only_https(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let browser = lab.browser().await?;
     let open = Page::open(&browser, &broadcast.id).await?;
     let usual_startup = open.startup;
-    ensure!(!open.uses_hls, too_slow("the watch page does not use WebRTC, even without the fault"));
+    ensure!(!open.uses_hls, "the watch page does not use WebRTC, even without the fault");
     open.close().await?;
     let (studio, _) = lab.studio(&browser).await?;
     let live =
         poll(HEALTHY_TIMEOUT, async || studio.take().await.ok()?.player.phase.filter(|phase| phase == "live")).await;
-    live.context(too_slow("the studio does not go live, even without the fault"))?;
+    live.context("the studio does not go live, even without the fault")?;
     studio.close().await?;
 
     lab.network.allow_only_https().await?;
@@ -221,7 +218,8 @@ pub(super) async fn only_https(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     Ok(vec![
         timed(
             "the watch page soon falls back to HLS",
-            delay <= FALLBACK_MAX,
+            delay,
+            FALLBACK_MAX,
             &format!("it starts {delay:.1?} later than by WebRTC"),
         ),
         check("the studio reports a blocked network", !is_starting().await?, "it is still going live"),
@@ -272,16 +270,13 @@ async fn webrtc_with_only_https(lab: &mut Lab, settings: &str, by: &str) -> anyh
     let publishes = viewer.plays(&format!("the studio publishes by {by} on port 443"), PLAY_TIMEOUT).await;
     Ok(vec![
         check(&format!("the watch page plays by {by} on port 443"), !uses_hls, "it uses HLS"),
-        timed(
+        share(
             &format!("the watch page is smooth by {by}"),
-            percent >= FRAMES_PERCENT_MIN,
+            percent,
+            FRAMES_PERCENT_MIN,
             &format!("{percent}% of the frames are shown"),
         ),
-        timed(
-            &format!("the watch page soon starts by {by}"),
-            startup <= STARTUP_MAX,
-            &format!("it takes {startup:.1?}"),
-        ),
+        timed(&format!("the watch page soon starts by {by}"), startup, STARTUP_MAX, &format!("it takes {startup:.1?}")),
         publishes,
     ])
 }

@@ -1,7 +1,7 @@
 //! hls.js without any error handling around it, with its defaults and with the watch page's settings. First the stream's node is killed, and
 //! then the edge that packages it.
 
-use super::{Check, check, timed, too_slow};
+use super::{Check, check, timed};
 use crate::{
     hls::Follower,
     hosts::{
@@ -38,7 +38,7 @@ pub(super) async fn play(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     for settings in SETTINGS {
         screens.push(Screen::open(&browser, &programme, &format!("https://{SITE}/live/{playlist}"), settings).await?);
     }
-    anyhow::ensure!(all_play(&mut screens, unix_ms()?).await, too_slow("hls.js does not play, even without the fault"));
+    anyhow::ensure!(all_play(&mut screens, unix_ms()?).await, "hls.js does not play, even without the fault");
     let follower = Follower::open(Host::EDGES.map(edge_url).into(), &playlist).await?;
 
     let node_killed_ms = unix_ms()?;
@@ -50,7 +50,7 @@ pub(super) async fn play(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
         screen.refresh().await?;
         let name = |claim| format!("a node is killed: hls.js ({settings:?}) {claim}");
         let freeze = longest_gap(node_killed_ms, screen.frames.iter().map(|frame| frame.unix_ms), end_ms)?;
-        checks.push(timed(&name("plays on"), freeze <= FREEZE_MAX, &format!("it freezes for {freeze:.2?}")));
+        checks.push(timed(&name("plays on"), freeze, FREEZE_MAX, &format!("it freezes for {freeze:.2?}")));
         checks.push(check(&name("gets no error"), screen.errors.is_empty(), &screen.errors.join("; ")));
     }
 

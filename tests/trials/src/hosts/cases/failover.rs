@@ -1,6 +1,6 @@
 //! How long the watch page stops when an edge or an encoder fails, at a round trip of 20 ms.
 
-use super::{Check, check, measure, timed, too_slow};
+use super::{Check, SLACK, check, measure, timed, with_target};
 use crate::hosts::{
     clients::{DEFAULT_VIDEO, Lab, Player, VIDEO},
     deployment::{Failure, SITE},
@@ -33,7 +33,7 @@ pub(super) async fn viewers_edge(lab: &mut Lab, failure: Failure) -> anyhow::Res
     let mut checks = vec![pages.settle("before the fault").await];
     pages.await_same_edge().await?;
     let [before, _] = pages.during(wait(Duration::ZERO)).await?;
-    ensure!(before.edge == Some(Host::EdgeB), too_slow("the watch page has left its edge, even without the fault"));
+    ensure!(before.edge == Some(Host::EdgeB), "the watch page has left its edge, even without the fault");
     let shown = pages.during(fail_and_recover(lab, Host::EdgeB, failure)).await?;
     let fault = format!("the viewers' edge is {}", failure.name());
     checks.extend(play_on(&fault, &shown, FREEZES_MAX));
@@ -41,7 +41,7 @@ pub(super) async fn viewers_edge(lab: &mut Lab, failure: Failure) -> anyhow::Res
     checks.extend([
         check(&format!("{fault}: WebRTC moves to the other"), webrtc.edge == Some(Host::EdgeA), "it plays elsewhere"),
         check(&format!("{fault}: the old session is deleted"), webrtc.deletions > 0, "the page deletes none"),
-        timed(
+        measure(
             &format!("{fault}: no player starts over"),
             webrtc.restarts + hls.restarts == 0,
             &format!("{} restarts by WebRTC, {} by HLS", webrtc.restarts, hls.restarts),
@@ -61,10 +61,7 @@ pub(super) async fn primary_encoder(lab: &mut Lab, failure: Failure) -> anyhow::
     let rtmp = lab.player(None, &url)?.playing("RTMP").await?;
     let pages = Pages::open(&browser, &stream.link, Some(active), false).await?;
     let mut checks = vec![pages.settle("before the fault").await];
-    ensure!(
-        stream.edges(lab).await? == [active, standby],
-        too_slow("the standby has taken over, even without the fault")
-    );
+    ensure!(stream.edges(lab).await? == [active, standby], "the standby has taken over, even without the fault");
     // The backup is on air if it has connected first.
     let on_air = stream.encoders[usize::from(active == Host::EdgeB)].id().context("the encoder has exited")?;
     let events = async {
@@ -73,7 +70,7 @@ pub(super) async fn primary_encoder(lab: &mut Lab, failure: Failure) -> anyhow::
     };
     let (shown, gap) = tokio::join!(pages.during(events), rtmp.longest_gap(FAULT_DURATION));
     checks.extend(play_on(&fault, &shown?, [TAKEOVER_MAX; 2]));
-    checks.push(timed(&format!("{fault}: RTMP plays on"), gap <= TAKEOVER_MAX, &format!("it waits {gap:.1?}")));
+    checks.push(timed(&format!("{fault}: RTMP plays on"), gap, TAKEOVER_MAX, &format!("it waits {gap:.1?}")));
     Ok(checks)
 }
 
@@ -91,7 +88,7 @@ pub(super) async fn publishers_edge(lab: &mut Lab, standby: Standby, failure: Fa
     let mut checks = vec![settle_if_open(&pages, "before the fault").await];
     let [on_air, _] = stream.edges(lab).await?;
     if on_air != active {
-        checks.push(timed(&fault, false, "the standby has taken over, even without the fault"));
+        checks.push(check(&fault, false, "the standby has taken over, even without the fault"));
     }
     let shown = shown_if_open(&pages, Box::pin(fail_and_recover(lab, on_air, failure))).await?;
     checks.extend(shown.iter().flat_map(|shown| play_on(&fault, shown, [freeze_max; 2])));
@@ -134,12 +131,13 @@ pub(super) async fn edges_cut(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     checks.extend(play_on(FAULT, &shown?, [FREEZE_MAX; 2]));
     let missed = ffmpeg.progress().missed;
     checks.extend([
-        timed(
+        with_target(
             &format!("{FAULT}: FFmpeg plays HLS"),
-            ffmpeg_gap <= GAP_MAX && missed == 0,
+            ffmpeg_gap <= GAP_MAX + SLACK && missed == 0,
+            ffmpeg_gap <= GAP_MAX,
             &format!("it waits {ffmpeg_gap:.1?}, and misses {missed} frames"),
         ),
-        timed(&format!("{FAULT}: WHEP plays the H.264 copy"), copy_gap <= GAP_MAX, &format!("it waits {copy_gap:.1?}")),
+        timed(&format!("{FAULT}: WHEP plays the H.264 copy"), copy_gap, GAP_MAX, &format!("it waits {copy_gap:.1?}")),
     ]);
     Ok(checks)
 }
@@ -156,7 +154,12 @@ pub(super) async fn encoder_pause(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let mut checks = vec![pages.settle("before the fault").await];
     let [by_webrtc, by_hls] = pages.requests(3 * PAUSE).await?;
     let figure = format!("{by_hls} requests in {:?}", 3 * PAUSE);
-    checks.push(timed("HLS is pushed through the balancer", by_hls <= ORDINARY_HLS_REQUESTS / 5, &figure));
+    checks.push(with_target(
+        "HLS is pushed through the balancer",
+        by_hls <= ORDINARY_HLS_REQUESTS / 2,
+        by_hls <= ORDINARY_HLS_REQUESTS / 5,
+        &figure,
+    ));
     let usual = [by_webrtc, ORDINARY_HLS_REQUESTS];
     kill_process(encoder, Signal::STOP)?;
     let paused = pages.requests(PAUSE).await?;

@@ -1,6 +1,6 @@
 //! HLS on a lossy link, with BBR and with Cubic. Two players watch one stream at once, each at the TLS listener of its own edge.
 
-use super::{Check, timed, too_slow};
+use super::{Check, LIVE_PERCENT_MIN, with_target};
 use crate::{
     hosts::{
         clients::{FRAME_RATE, HEALTHY_TIMEOUT, Lab, ingest_url},
@@ -42,7 +42,7 @@ pub(super) async fn play(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let programme = Programme::start(&lab.root, VIDEO).await?;
     let created = lab.stream().await?;
     let _encoder = programme.publish(&ingest_url(&created, Host::EdgeA))?;
-    poll(HEALTHY_TIMEOUT, async || lab.live(&created).await).await.context(too_slow("the stream does not go live"))?;
+    poll(HEALTHY_TIMEOUT, async || lab.live(&created).await).await.context("the stream does not go live")?;
     lab.network.set_access(DISTANT).await?;
     let browser = lab.viewers_browser("video").await?;
     let mut screens = Vec::new();
@@ -50,7 +50,7 @@ pub(super) async fn play(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
         let url = format!("https://{}:{PORT}/live/{}.m3u8", side.edge.public(), created.stream.id);
         let mut screen = Screen::open(&browser, &programme, &url, PlayerSettings::Defaults).await?;
         let plays = async || screen.refresh().await.ok().filter(|()| screen.frames.len() > FRAME_RATE as usize);
-        poll(HEALTHY_TIMEOUT, plays).await.context(too_slow("hls.js does not play, even without loss"))?;
+        poll(HEALTHY_TIMEOUT, plays).await.context("hls.js does not play, even without loss")?;
         side.ensure_algorithm().await?;
         screens.push(screen);
     }
@@ -59,7 +59,12 @@ pub(super) async fn play(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let (bbr, cubic) = screens.split_at_mut(1);
     let (bbr, cubic) = tokio::try_join!(shown_percent(&mut bbr[0]), shown_percent(&mut cubic[0]))?;
     let figure = format!("hls.js shows {bbr:.0}% of the frames with BBR, and {cubic:.0}% with Cubic");
-    Ok(vec![timed("at 80 ms with 1% loss, HLS freezes less with BBR", bbr > cubic, &figure)])
+    Ok(vec![with_target(
+        "at 80 ms with 1% loss, HLS freezes less with BBR",
+        bbr >= LIVE_PERCENT_MIN,
+        bbr > cubic,
+        &figure,
+    )])
 }
 
 impl Side {

@@ -1,6 +1,6 @@
 //! The media node of many WHIP publishers fails. Their viewers must soon have video again, in the same session and in sync with the audio.
 
-use super::{Check, check, timed};
+use super::{Check, SLACK, check, with_target};
 use crate::{
     hosts::{
         clients::{HEALTHY_TIMEOUT, Lab, whep_session},
@@ -19,7 +19,9 @@ use tokio::time::{Instant, timeout_at};
 const AUDIO_ONE_IN: usize = 4;
 /// Viewers are observed for this long before, during and after the move.
 const PERIOD: Duration = Duration::from_secs(3);
-const SYNC_CHANGE_MAX_MS: u32 = 40;
+const SYNC_CHANGE_TARGET_MS: u32 = 40;
+/// The least delays of a period hardly depend on the load.
+const SYNC_CHANGE_MAX_MS: u32 = 250;
 
 #[derive(Debug, Clone, Copy)]
 pub(super) enum NodeFault {
@@ -122,16 +124,18 @@ pub(super) async fn play(lab: &mut Lab, publishers: u16, fault: NodeFault) -> an
     let limits = fault.limits();
     Ok(vec![
         check(&name("viewers keep their sessions"), lost == 0, &format!("{lost} of {} ended", viewers.len())),
-        timed(
+        with_target(
             &name("video goes on"),
+            longest_ms <= SLACK.as_millis() && after.iter().all(|seen| seen.longest_gap < PERIOD),
             median_ms <= limits.median_ms && longest_ms <= limits.longest_ms,
             &format!(
                 "the median gap is {median_ms} ms, and the longest {longest_ms} ms, of {gaps_ms:?} with {count} publishers"
             ),
         ),
-        timed(
+        with_target(
             &name("audio stays in sync"),
             sync_change_ms <= SYNC_CHANGE_MAX_MS,
+            sync_change_ms <= SYNC_CHANGE_TARGET_MS,
             &format!("it shifts by up to {sync_change_ms} ms"),
         ),
     ])

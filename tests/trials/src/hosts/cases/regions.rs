@@ -1,6 +1,6 @@
 //! Two regions. The stores, control-api, an edge and a node are in the near one; three edges and a node are in the far one.
 
-use super::{Check, check, incomplete, measure, servers::flv, timed};
+use super::{Check, check, incomplete, measure, servers::flv, share, target, timed};
 use crate::{
     hosts::{
         clients::{FRAME_RATE, HEALTHY_TIMEOUT, Lab, Player},
@@ -32,6 +32,7 @@ const LEAD_DURATION: Duration = Duration::from_secs(5);
 /// drifts through a whole segment.
 const DRIFT_FRAMES_MAX: [f64; 3] = [0.0, 0.0, 60.0];
 const FREEZE_MAX: Duration = Duration::from_millis(1_500);
+const FRAMES_PERCENT_TARGET: f64 = 99.0;
 /// After this, a stream that has ended or lost its viewers is no longer fetched.
 const LINGER: Duration = Duration::from_secs(3);
 
@@ -42,11 +43,12 @@ pub(super) async fn play(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let (copies, percent) = sample(&links, &audiences).await;
     let mut checks = vec![
         check("a stream is placed in the near region", broadcast.node == Host::NodeA, "it is in the far one"),
-        timed("the stream crosses at its bitrate", copies > 1.5, &format!("{copies:.1} copies cross")),
+        target("the stream crosses at its bitrate", copies > 1.5, &format!("{copies:.1} copies cross")),
         measure("frames and HLS each cross once", copies <= 2.4, &format!("{copies:.2} times the stream")),
-        timed(
+        share(
             "far viewers get every frame",
-            percent.iter().all(|it| *it >= 99.0),
+            least(percent),
+            FRAMES_PERCENT_TARGET,
             &format!("WHEP, FLV, HLS: {percent:.1?}%"),
         ),
     ];
@@ -60,9 +62,9 @@ pub(super) async fn play(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     let freeze = gaps.into_iter().max().unwrap_or_default();
     let (copies, percent) = sample(&links, &survivors).await;
     let figure = format!("{copies:.2} times the stream; WHEP, FLV, HLS: {percent:.1?}%");
-    checks.push(timed("viewers outlast their relay", freeze < FREEZE_MAX, &format!("they freeze for {freeze:.1?}")));
+    checks.push(timed("viewers outlast their relay", freeze, FREEZE_MAX, &format!("they freeze for {freeze:.1?}")));
     checks.push(measure("the deputy is the only relay then", copies <= 2.4, &figure));
-    checks.push(timed("the deputy's viewers get every frame", percent.iter().all(|it| *it >= 99.0), &figure));
+    checks.push(share("the deputy's viewers get every frame", least(percent), FRAMES_PERCENT_TARGET, &figure));
 
     let publishing = survivors[0].edge;
     let watching = survivors[1].edge;
@@ -81,8 +83,12 @@ async fn far_publisher(lab: &Lab, links: &[Link], publishing: Host, watching: Ho
         format!("on {}, {copies:.3} times the stream crosses; WHEP, FLV, HLS: {percent:.1?}%", broadcast.node.name());
     Ok(vec![
         measure("a far publisher's media stays in its region", stays, &figure),
-        timed("a far publisher's viewers get every frame", percent.iter().all(|it| *it >= 99.0), &figure),
+        share("a far publisher's viewers get every frame", least(percent), FRAMES_PERCENT_TARGET, &figure),
     ])
+}
+
+fn least(percent: [f64; 3]) -> f64 {
+    percent.into_iter().fold(100.0, f64::min)
 }
 
 /// Gives every edge and node its region, and returns the links between the two.

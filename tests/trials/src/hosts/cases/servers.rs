@@ -1,6 +1,6 @@
 //! Faults of the servers, and of the network between them.
 
-use super::{Check, check, failover::FREEZES_MAX, in_time, incomplete};
+use super::{Check, SLACK, check, failover::FREEZES_MAX, incomplete};
 use crate::{
     hosts::{
         clients::{Broadcast, HEALTHY_TIMEOUT, LIGHT_VIDEO, Lab, Player, STREAMS_TO_FILL_A_NODE, VIDEO},
@@ -107,7 +107,7 @@ async fn serves_new_clients(lab: &Lab, mut kept: Broadcast, fault: &str) -> anyh
         encoders.push(encoder);
     }
     let failure = format!("stream {} of {STREAMS} stays offline", encoders.len() + 1);
-    Ok(vec![in_time(&format!("new streams go live when {fault}"), encoders.len() == STREAMS, &failure), plays])
+    Ok(vec![check(&format!("new streams go live when {fault}"), encoders.len() == STREAMS, &failure), plays])
 }
 
 pub(super) async fn node_cut(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
@@ -120,9 +120,9 @@ pub(super) async fn node_cut(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
     lab.network.set(Host::EdgeB, broadcast.node, Conditions::CUT).await?;
     sleep(DRAIN_TIME).await;
     let mut checks = join_all(viewers.iter().map(async |(protocol, viewer)| {
-        let holds = viewer.advances(RECOVERY_TIMEOUT).await || viewer.progress().ended;
+        let holds = viewer.advances(RECOVERY_TIMEOUT + SLACK).await || viewer.progress().ended;
         let name = format!("{protocol} plays or ends when its edge cannot reach the node");
-        in_time(&name, holds, "the session is open without video")
+        check(&name, holds, "the session is open without video")
     }))
     .await;
     let error = control.playing("WHEP at the other edge").await.err();
@@ -206,7 +206,7 @@ pub(super) async fn wrong_clock(lab: &mut Lab) -> anyhow::Result<Vec<Check>> {
             None => check(name, false, "it is ready, and refuses a WHEP viewer"),
         }
     } else {
-        in_time(name, false, "it becomes ready too late")
+        check(name, false, "it becomes ready too late")
     };
     if works.failure.is_some() && is_ready().await.is_none() {
         works.failure = None;

@@ -1,7 +1,7 @@
 //! The cluster's promise, for every fault of one host or one link: a healthy publisher stays connected, viewers have video again within 5 s,
 //! and `keystone status` names the fault within 15 s. The viewers are light clients at each edge, and the watch page through the balancer.
 
-use super::{Check, Violation, check, servers::flv, timed, too_slow};
+use super::{Check, SLACK, check, servers::flv, timed};
 use crate::{
     hosts::{
         clients::{HEALTHY_TIMEOUT, Lab, Player},
@@ -21,7 +21,7 @@ const FAULT_DURATION: Duration = Duration::from_secs(25);
 /// Several rounds of reconciliation.
 const AFTERMATH: Duration = Duration::from_secs(12);
 const GAP_MAX: Duration = Duration::from_secs(5);
-const STATUS_TIMEOUT: Duration = Duration::from_secs(15);
+const STATUS_TARGET: Duration = Duration::from_secs(15);
 const STATUS_INTERVAL: Duration = Duration::from_millis(500);
 const LOSSY: Conditions = Conditions { loss_percent: 30, ..Conditions::PERFECT };
 
@@ -136,10 +136,7 @@ pub(in crate::hosts) async fn play(fault: Fault, lab: &mut Lab) -> anyhow::Resul
         broadcasts.iter().find(|(edge, _)| Some(*edge) != fault.victim()).context("no edge is healthy")?;
     let failing_edge = fault.victim().filter(|host| Host::EDGES.contains(host));
     let playing = try_join_all(viewers.iter().map(async |(name, viewer)| {
-        anyhow::ensure!(
-            viewer.advances(HEALTHY_TIMEOUT).await,
-            too_slow(format!("{name} does not play, even without the fault"))
-        );
+        anyhow::ensure!(viewer.advances(HEALTHY_TIMEOUT).await, "{name} does not play, even without the fault");
         Ok(())
     }));
     let (pages, ..) =
@@ -161,6 +158,7 @@ pub(in crate::hosts) async fn play(fault: Fault, lab: &mut Lab) -> anyhow::Resul
     for (edge, broadcast) in broadcasts.iter_mut().filter(|(edge, _)| Some(*edge) != fault.victim()) {
         disconnected.extend(broadcast.encoder.try_wait()?.map(|_| edge.name()));
     }
+    let longest = gaps.iter().copied().max().context("there is no viewer")?;
     let frozen = viewers.iter().zip(gaps).filter(|(_, gap)| *gap > GAP_MAX);
     let frozen: Vec<_> = frozen.map(|((name, _), gap)| format!("{name} for {gap:.1?}")).collect();
     let mut checks = vec![
@@ -169,22 +167,22 @@ pub(in crate::hosts) async fn play(fault: Fault, lab: &mut Lab) -> anyhow::Resul
             disconnected.is_empty(),
             &format!("disconnected at {disconnected:?}"),
         ),
-        timed(&format!("{fault}: viewers have video"), frozen.is_empty(), &format!("without video: {frozen:?}")),
+        timed(&format!("{fault}: viewers have video"), longest, GAP_MAX, &format!("without video: {frozen:?}")),
     ];
     checks.extend(play_on(&fault.to_string(), &shown?, [GAP_MAX; 2]));
-    checks.extend(status.map(|said| Check {
-        name: format!("{fault}: status names it"),
-        failure: said.err().map(Violation::Late),
-        figure: None,
+    let name = format!("{fault}: status names it");
+    checks.extend(status.map(|named| match named {
+        Ok(took) => timed(&name, took, STATUS_TARGET, &format!("after {took:.1?}")),
+        Err(said) => check(&name, false, &said),
     }));
     Ok(checks)
 }
 
-/// The error is the last thing that it said instead.
-async fn status_naming(lab: &Lab, hosts: Vec<Host>) -> Option<Result<(), String>> {
-    let deadline = hosts.first().map(|_| Instant::now() + STATUS_TIMEOUT)?;
+/// How long it takes. The error is the last thing that it said instead.
+async fn status_naming(lab: &Lab, hosts: Vec<Host>) -> Option<Result<Duration, String>> {
+    let start = hosts.first().map(|_| Instant::now())?;
     let mut said = String::new();
-    while Instant::now() < deadline {
+    while start.elapsed() < STATUS_TARGET + SLACK {
         said = lab.deployment.status().await.unwrap_or_else(|error| error.to_string());
         let names = |host: Host| {
             let is_stores = host == Host::Stores;
@@ -195,7 +193,7 @@ async fn status_naming(lab: &Lab, hosts: Vec<Host>) -> Option<Result<(), String>
             }
         };
         if hosts.iter().copied().flat_map(names).any(|name| said.contains(&name)) {
-            return Some(Ok(()));
+            return Some(Ok(start.elapsed()));
         }
         sleep(STATUS_INTERVAL).await;
     }

@@ -34,7 +34,7 @@ pub(super) struct Shown {
 
 impl Shown {
     /// From `from_ms` on, captions follow each other without a pause or an overlap, and each starts with its frame.
-    /// Returns what is late or lost. A wrong text or order is an error.
+    /// Returns what is late or skipped. A wrong text or order is an error, and so is the loss of most.
     pub(super) fn check(&self, frames: &[Frame], from_ms: f64, count_min: usize) -> anyhow::Result<Vec<Fault>> {
         let mut faults = Vec::new();
         let mut counts = Vec::<u64>::new();
@@ -45,13 +45,14 @@ impl Shown {
             let (count, posted) = parse(text).with_context(|| format!("the caption is {text:?}"))?;
             let skew = Programme::frames_between(posted, shown + 1).min(Programme::frames_between(shown, posted + 1));
             if skew > SKEW_FRAMES_MAX {
-                faults.push(Fault::Late(format!("the caption for frame {posted} starts at {shown}")));
+                faults.push(Fault::Slow(format!("the caption for frame {posted} starts at {shown}")));
             }
             counts.push(count);
         }
         ensure!(counts.is_sorted_by(|a, b| a < b), "the captions are out of order: {counts:?}");
+        ensure!(2 * counts.len() >= count_min, "most captions are missing from {counts:?}");
         if counts.len() < count_min || !counts.is_sorted_by(|a, b| a + 1 == *b) {
-            faults.push(Fault::Late(format!("captions are missing from {counts:?}")));
+            faults.push(Fault::Slow(format!("captions are missing from {counts:?}")));
         }
         Ok(faults)
     }

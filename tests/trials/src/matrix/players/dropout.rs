@@ -3,7 +3,7 @@
 use super::{JUDGED_SECONDS, capture, judge_window, name, report};
 use crate::{
     cli::HlsPlayer,
-    expected::{Results, too_slow},
+    expected::{Results, SLACK},
     matrix::{
         cell::in_real_time,
         clip::Clip,
@@ -96,15 +96,15 @@ impl Dropout {
         if played < f64::from(seconds - END_MARGIN_SECONDS) {
             let message = format!("the video ends after {played:.0} of {seconds} s");
             // FFmpeg counts the media's time, so it ends early only if it gives up.
-            verdict.faults.push(if player == HlsPlayer::Ffmpeg { Fault::Other(message) } else { Fault::Late(message) });
+            let has_given_up =
+                player == HlsPlayer::Ffmpeg || played < f64::from(seconds - END_MARGIN_SECONDS) - SLACK.as_secs_f64();
+            verdict.faults.push(if has_given_up { Fault::Other(message) } else { Fault::Slow(message) });
         }
         Ok(verdict)
     }
 
     async fn interrupt(&self, encoder: &mut Encoder, started: &Path) -> anyhow::Result<()> {
-        poll(START_TIMEOUT, async || started.exists().then_some(()))
-            .await
-            .context(too_slow("the player does not start"))?;
+        poll(START_TIMEOUT, async || started.exists().then_some(())).await.context("the player does not start")?;
         tokio::time::sleep(Duration::from_secs(self.lead_seconds.into())).await;
         encoder.process.kill().await?;
         tokio::time::sleep(Duration::from_secs(self.away_seconds.into())).await;

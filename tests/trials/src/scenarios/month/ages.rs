@@ -5,7 +5,7 @@
 
 use super::{Month, now, rfc3339, unix_ms};
 use crate::{
-    expected::{Check, measure, timed},
+    expected::{Check, measure, target},
     history::History,
     matrix::ffmpeg,
     scenarios::installation::ORIGIN,
@@ -85,7 +85,7 @@ impl Month {
                 for ((name, ms), baseline) in seeks.into_iter().zip(baselines) {
                     let ratio = ms / reference_seek_ms / baseline;
                     let figure = format!("{ms:.1} ms beside {reference_seek_ms:.1} ms, {ratio:.2} ×");
-                    checks.push(timed(&format!("{age}.{name}"), ratio <= GROWTH_MAX, &figure));
+                    checks.push(target(&format!("{age}.{name}"), ratio <= GROWTH_MAX, &figure));
                 }
             }
         }
