@@ -19,10 +19,7 @@ impl Query {
     pub(crate) fn parse(raw: &str) -> Self {
         let pieces: Vec<&str> =
             raw.split(['=', ',', '&', ';']).filter(|piece| !piece.is_empty()).take(PIECES_MAX).collect();
-        let pairs = pieces.chunks_exact(2).filter_map(|pair| match pair {
-            [name, value] => Some(((*name).to_owned(), (*value).to_owned())),
-            _ => None,
-        });
+        let pairs = pieces.as_chunks().0.iter().map(|&[name, value]| (name.to_owned(), value.to_owned()));
         Self(pairs.collect())
     }
 

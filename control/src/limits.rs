@@ -199,7 +199,7 @@ impl Limits {
             };
             next.map_err(|wait| wait_ms = wait).ok()
         };
-        match self.slot(key).fetch_update(Ordering::Relaxed, Ordering::Relaxed, step) {
+        match self.slot(key).try_update(Ordering::Relaxed, Ordering::Relaxed, step) {
             Ok(_) => 0,
             Err(_) => wait_ms,
         }

@@ -143,10 +143,8 @@ impl Reply {
     /// A map of strings to bytes (`HGETALL`).
     pub fn map(self) -> Result<BTreeMap<String, Bytes>, KvError> {
         let items = self.list()?;
-        let pairs = items.chunks_exact(2).filter_map(|pair| match pair {
-            [key, value] => Some((key.text()?.to_owned(), value.bytes()?.clone())),
-            _ => None,
-        });
+        let pairs = items.as_chunks().0.iter();
+        let pairs = pairs.filter_map(|[key, value]| Some((key.text()?.to_owned(), value.bytes()?.clone())));
         Ok(pairs.collect())
     }
 

@@ -53,8 +53,7 @@ pub struct Nack<'a> {
 
 impl Nack<'_> {
     pub fn numbers(&self) -> impl Iterator<Item = u16> {
-        let words = self.words.chunks_exact(4).filter_map(|chunk| <[u8; 4]>::try_from(chunk).ok());
-        words.flat_map(|[f0, f1, m0, m1]| {
+        self.words.as_chunks().0.iter().flat_map(|&[f0, f1, m0, m1]| {
             let first = u16::from_be_bytes([f0, f1]);
             let mask = u16::from_be_bytes([m0, m1]);
             let more = (0..16_u16).filter(move |bit| (mask >> bit) & 1 == 1);
@@ -71,7 +70,7 @@ pub struct Losses<'a> {
 impl Losses<'_> {
     /// One report per source. A negative loss count is treated as zero.
     pub fn all(&self) -> impl Iterator<Item = Loss> {
-        self.blocks.chunks_exact(BLOCK_BYTES).filter_map(|block| {
+        self.blocks.as_chunks::<BLOCK_BYTES>().0.iter().filter_map(|block| {
             let lost = number(block, 4)?;
             let [fraction, high, ..] = lost.to_be_bytes();
             Some(Loss {

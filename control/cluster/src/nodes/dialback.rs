@@ -80,8 +80,8 @@ pub fn srt_hello(socket: u32) -> [u8; SRT_HELLO_BYTES] {
         0,
     ];
     let mut hello = [0; SRT_HELLO_BYTES];
-    for (at, field) in hello.chunks_exact_mut(4).zip(words) {
-        at.copy_from_slice(&field.to_be_bytes());
+    for (at, field) in hello.as_chunks_mut().0.iter_mut().zip(words) {
+        *at = field.to_be_bytes();
     }
     hello
 }

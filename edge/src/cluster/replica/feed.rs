@@ -251,10 +251,8 @@ impl Feed {
         if revoked.len() / 2 >= super::REVOKED_MAX {
             kit::truncation::Limit::Revocations.exceeded();
         }
-        for pair in revoked.chunks_exact(2) {
-            if let [member, score] = pair
-                && let Some(jti) = member.text().and_then(|text| TokenId::parse(text).ok())
-            {
+        for [member, score] in revoked.as_chunks().0 {
+            if let Some(jti) = member.text().and_then(|text| TokenId::parse(text).ok()) {
                 let expires_at = score.int().ok().and_then(|score| u64::try_from(score).ok()).unwrap_or(u64::MAX);
                 self.replica.learn_revoked(jti, expires_at);
             }

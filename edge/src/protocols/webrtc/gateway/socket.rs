@@ -86,7 +86,7 @@ impl Batch {
 
     /// The buffers that the last receive filled, each with one or more datagrams of one flow, and their metadata.
     pub(super) fn received(&mut self, count: usize) -> impl Iterator<Item = (&mut [u8], &RecvMeta)> {
-        let chunks = self.bytes.chunks_exact_mut(CHUNK_BYTES).zip(&self.metas).take(count);
+        let chunks = self.bytes.as_chunks_mut::<CHUNK_BYTES>().0.iter_mut().zip(&self.metas).take(count);
         chunks.map(|(chunk, meta)| (chunk.get_mut(..meta.len).unwrap_or_default(), meta))
     }
 }
