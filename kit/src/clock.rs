@@ -18,6 +18,10 @@ pub fn correction_ms() -> i64 {
 
 /// Time since the Unix epoch. Zero if the clock is set before that.
 pub fn since_epoch() -> Duration {
+    #[cfg(feature = "testing")]
+    if let Some(time) = crate::testing::FrozenClock::time() {
+        return time;
+    }
     let host = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let correction_ms = correction_ms();
     let correction = Duration::from_millis(correction_ms.unsigned_abs());

@@ -1,12 +1,15 @@
-//! Test support (feature `testing`): a Redis per test, the shared PostgreSQL of `make test`, and skip reports.
+//! Test support (feature `testing`): a Redis per test, the shared PostgreSQL of `make test`, a count of panics, and a frozen clock.
 //!
-//! Everything here may panic, because a test cannot run without its store.
+//! Everything here may panic, because a test cannot run without its store. nextest gives each test its own process.
 use std::{
     io::{Read, Write},
     net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream, UdpSocket},
     path::PathBuf,
     process::{Child, Command, Stdio},
-    sync::atomic::{AtomicU32, Ordering},
+    sync::{
+        Once,
+        atomic::{AtomicU32, AtomicU64, Ordering},
+    },
     time::{Duration, Instant},
 };
 
@@ -210,33 +213,63 @@ pub fn closed_udp_socket() -> UdpSocket {
 ///
 /// If it is not set, as in a plain `cargo nextest run`.
 pub fn database_url() -> String {
-    variable("TEST_DATABASE_URL").unwrap_or_else(|| {
-        panic!("no TEST_DATABASE_URL: run `make test`, or `cargo run -p dev -- test-stores -- cargo nextest run -p <crate>`")
-    })
+    #[expect(clippy::disallowed_methods, reason = "tests have no config.rs")]
+    std::env::var("TEST_DATABASE_URL").expect("TEST_DATABASE_URL is set: run `make test TEST_ARGS=NAME`")
 }
 
-/// Reports a skipped test and the reason, on standard error and in the summary of `make test`. Return after calling it.
-pub fn skipped(test: &str, why: &str) {
-    report(&format!("skipped {test}: {why}\n"));
-}
+static PANICS: AtomicU32 = AtomicU32::new(0);
 
-/// Reports that a known defect has occurred. The summary lists it, and does not count the test as passed.
-pub fn expected_failure(test: &str, what: &str) {
-    report(&format!("expected failure {test}: {what}\n"));
-}
+/// Fails the test on drop if anything in this process has panicked. A service survives the panic of a task, which would go unnoticed.
+#[derive(Debug)]
+pub struct NoPanics(());
 
-fn report(line: &str) {
-    drop(std::io::stderr().write_all(line.as_bytes()));
-    if let Some(path) = variable("KEYSTONE_TEST_SKIPS")
-        && let Ok(mut file) = std::fs::OpenOptions::new().append(true).create(true).open(path)
-    {
-        drop(file.write_all(line.as_bytes()));
+impl NoPanics {
+    pub fn watch() -> Self {
+        static HOOK: Once = Once::new();
+        HOOK.call_once(|| {
+            let print = std::panic::take_hook();
+            std::panic::set_hook(Box::new(move |panic| {
+                PANICS.fetch_add(1, Ordering::Relaxed);
+                print(panic);
+            }));
+        });
+        Self(())
+    }
+
+    /// The number of panics so far, which then no longer fail the test.
+    pub fn take(&self) -> u32 {
+        PANICS.swap(0, Ordering::Relaxed)
     }
 }
 
-fn variable(name: &str) -> Option<String> {
-    #[expect(clippy::disallowed_methods, reason = "tests have no config.rs")]
-    std::env::var(name).ok()
+impl Drop for NoPanics {
+    fn drop(&mut self) {
+        assert!(std::thread::panicking() || self.take() == 0, "a task or thread has panicked");
+    }
+}
+
+/// Zero while the clock runs.
+static FROZEN_MS: AtomicU64 = AtomicU64::new(0);
+
+/// Stops [`crate::clock`] in this process until it is dropped, so that a test of a rate need not outrun it.
+#[derive(Debug)]
+pub struct FrozenClock(());
+
+impl FrozenClock {
+    pub fn now() -> Self {
+        FROZEN_MS.store(crate::clock::unix_ms(), Ordering::Relaxed);
+        Self(())
+    }
+
+    pub(crate) fn time() -> Option<Duration> {
+        Some(Duration::from_millis(FROZEN_MS.load(Ordering::Relaxed))).filter(|time| !time.is_zero())
+    }
+}
+
+impl Drop for FrozenClock {
+    fn drop(&mut self) {
+        FROZEN_MS.store(0, Ordering::Relaxed);
+    }
 }
 
 /// The selectors in `rate` and `increase` of the Prometheus `rules` whose metric starts with `prefix`, but that match nothing in `scrape`.
@@ -271,6 +304,13 @@ mod tests {
         let dir = redis.dir.clone();
         drop(redis);
         assert!(!ping(port) && !dir.exists());
+    }
+
+    #[test]
+    #[should_panic(expected = "a task or thread has panicked")]
+    fn a_panic_in_another_thread_fails_the_test() {
+        let _panics = NoPanics::watch();
+        assert!(std::thread::spawn(|| panic!("on purpose")).join().is_err());
     }
 
     #[test]

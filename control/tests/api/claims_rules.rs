@@ -144,7 +144,7 @@ async fn statements_and_rules_agree_step_by_step() {
     for _ in 0..6 {
         streams.push(test.control.stream(&owner, "public").await.stream.id);
     }
-    let Test { control, database, redis: _redis } = test;
+    let Test { control, database, redis: _redis, panics: _panics } = test;
     // Its job that expires reservations would interfere.
     control.stop().await;
     let pg = Pg::new(&SecretString::from(database.url.clone()), 2).unwrap();

@@ -134,6 +134,7 @@ async fn a_control_api_whose_task_panics_stops_and_names_it() {
     app.parts().ports.spawn(async { panic!("on purpose") });
     let ended = tokio::time::timeout(std::time::Duration::from_secs(60), app.run(std::future::pending())).await;
     assert_eq!(ended.unwrap().unwrap_err().to_string(), "task `work on a node` panicked");
+    assert_eq!(test.panics.take(), 1);
     assert!(std::net::TcpStream::connect(("127.0.0.1", port)).is_err());
     test.stop().await;
 }

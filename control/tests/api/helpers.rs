@@ -5,7 +5,10 @@ mod database;
 pub(crate) use database::Database;
 
 use control::{app::App, config::Config, store::pg::users};
-use kit::{env::Env, testing::TestRedis};
+use kit::{
+    env::Env,
+    testing::{NoPanics, TestRedis},
+};
 use proto::api::{AccessToken, NewStream};
 use reqwest::{Method, RequestBuilder, StatusCode, header::HeaderMap};
 use serde_json::{Value, json};
@@ -35,6 +38,7 @@ pub(crate) struct Test {
     pub(crate) redis: TestRedis,
     /// Its database.
     pub(crate) database: Database,
+    pub(crate) panics: NoPanics,
 }
 
 /// A fully read response.
@@ -95,10 +99,11 @@ impl Test {
     /// The same with more settings.
     pub(crate) async fn start_with(more: &[(&str, &str)]) -> Self {
         kit::tls::install_provider();
+        let panics = NoPanics::watch();
         let redis = TestRedis::restricted();
         let database = Database::clone_template().await;
         let control = Control::start(&database.url, &redis.url(), more).await;
-        Self { control, redis, database }
+        Self { control, redis, database, panics }
     }
 
     /// Another control-api on the same stores.

@@ -188,10 +188,7 @@ fn srs() -> Option<std::path::PathBuf> {
 
 #[actix_web::test]
 async fn a_real_srs_sends_heartbeats_is_dialled_back_and_joins() {
-    let Some(srs) = srs() else {
-        kit::testing::skipped("a_real_srs_sends_heartbeats_is_dialled_back_and_joins", "no srs binary");
-        return;
-    };
+    let srs = srs().expect("SRS is on the PATH or in SRS_BIN");
     let test = Test::start().await;
     let control = &test.control;
     let admin = control.admin("admin").await;

@@ -41,9 +41,7 @@ mod tests {
 
     #[tokio::test]
     async fn only_direct_clients_get_bbr() {
-        if let Err(error) = probe() {
-            return kit::testing::skipped("only_direct_clients_get_bbr", &format!("the kernel refuses BBR: {error}"));
-        }
+        probe().expect("the kernel offers BBR");
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         for (choice, proxies, expected) in
             [("bbr", "127.0.0.9", "bbr"), ("bbr", "127.0.0.1", "reno"), ("system", "127.0.0.9", "reno")]

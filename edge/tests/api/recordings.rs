@@ -28,7 +28,6 @@ use super::{
 };
 use bytes::Bytes;
 use decoded::Decoded;
-use kit::testing::skipped;
 use media::format::flv::Tag;
 use proto::{
     RecordingId,
@@ -216,7 +215,6 @@ async fn names_lead_nowhere_else() {
 /// Against a server of S3 that others wrote.
 #[actix_web::test]
 async fn a_bucket_is_as_good_as_a_folder() {
-    const TEST: &str = "a_bucket_is_as_good_as_a_folder";
     let folder = Folder::new();
     std::fs::create_dir_all(folder.0.join("bucket")).unwrap();
     let port = kit::testing::free_port();
@@ -224,19 +222,9 @@ async fn a_bucket_is_as_good_as_a_folder() {
     let keys = "keystone-recordings,secret-of-the-bucket";
     let mut command = std::process::Command::new("rclone");
     command.args(["serve", "s3", "--addr", &address, "--auth-key", keys]).arg(&folder.0);
-    let Ok(mut server) = command.stderr(std::process::Stdio::null()).spawn() else {
-        return skipped(TEST, "there is no rclone");
-    };
+    let mut server = command.stderr(std::process::Stdio::null()).spawn().expect("rclone is installed");
     let answers = || async { reqwest::get(format!("http://{address}/")).await.is_ok() };
-    for _ in 0..50 {
-        if answers().await {
-            break;
-        }
-        tokio::time::sleep(Duration::from_millis(100)).await;
-    }
-    if server.try_wait().unwrap().is_some() {
-        return skipped(TEST, "rclone is older than 1.65 and does not serve S3");
-    }
+    until("rclone serves S3, which needs version 1.65", answers).await;
     let endpoint = format!("http://{address}");
     let settings = [
         ("RECORDINGS_URL", "s3://bucket/streams"),

@@ -195,17 +195,10 @@ mod tests {
         let script = format!(
             "PATH=$PATH:/usr/sbin; ip link set lo up mtu {mtu}; tc qdisc add dev lo root tbf rate 20mbit burst 64k limit 30m; exec \"$@\""
         );
-        let shaped = |program: &std::ffi::OsStr| {
-            let mut command = Command::new("unshare");
-            command.args(["--map-root-user", "--net", "sh", "-ec", &script, "sh"]).arg(program);
-            command.args(["--exact", &name, MARKER]).output().unwrap()
-        };
-        if shaped("true".as_ref()).status.success() {
-            let output = String::from_utf8(shaped(std::env::current_exe().unwrap().as_ref()).stdout).unwrap();
-            assert!(output.contains("1 passed"), "{output}");
-        } else {
-            kit::testing::skipped(&name, "it needs user namespaces and iproute2");
-        }
+        let mut command = Command::new("unshare");
+        command.args(["--map-root-user", "--net", "sh", "-ec", &script, "sh"]).arg(std::env::current_exe().unwrap());
+        let output = command.args(["--exact", &name, MARKER]).output().unwrap();
+        assert!(String::from_utf8_lossy(&output.stdout).contains("1 passed"), "{output:?}");
         false
     }
 

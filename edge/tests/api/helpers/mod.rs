@@ -16,7 +16,11 @@ pub(crate) mod wire;
 use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair as _};
 use data_encoding::BASE64URL_NOPAD;
 use edge::{App, Config, clients::broker::Broker};
-use kit::{env::Env, testing::TestRedis, token::MediaSigner};
+use kit::{
+    env::Env,
+    testing::{NoPanics, TestRedis},
+    token::MediaSigner,
+};
 use proto::{
     StreamId, TokenId, keys,
     node::{Member, NodeAddresses, NodeLimits, NodeState},
@@ -54,6 +58,7 @@ pub(crate) struct World {
     pub(crate) tls: Vec<std::net::SocketAddr>,
     srt_ports: Vec<Option<u16>>,
     settings: Vec<(String, String)>,
+    _panics: NoPanics,
 }
 
 impl World {
@@ -215,6 +220,7 @@ impl World {
             tls: Vec::new(),
             srt_ports: Vec::new(),
             settings: all,
+            _panics: NoPanics::watch(),
         }
     }
 

@@ -1,9 +1,6 @@
 //! Every media URL with every credential, after every change of state, with warm caches.
 
-use super::{
-    Folder, ID,
-    clips::{encode, has_ffmpeg},
-};
+use super::{Folder, ID, clips::encode};
 use crate::{
     helpers::{WITHIN, World, header, live, refused, until},
     hls::List,
@@ -112,9 +109,6 @@ async fn expect(
 
 #[actix_web::test]
 async fn every_media_url_follows_every_change_of_access() {
-    if !has_ffmpeg("every_media_url_follows_every_change_of_access") {
-        return;
-    }
     let clip = [encode(1, "")];
     let tags = live::clip(8, "");
     for row in &EXPECTED[1..] {

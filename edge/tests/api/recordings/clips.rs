@@ -9,15 +9,6 @@ use std::{fs, process::Command};
 pub(super) const VIDEO_PID: u16 = 0x100;
 pub(super) const AUDIO_PID: u16 = 0x101;
 
-pub(super) fn has_ffmpeg(test: &str) -> bool {
-    let encoders = Command::new("ffmpeg").arg("-encoders").output().map(|output| output.stdout).unwrap_or_default();
-    let found = ["libx264", "libmp3lame"].iter().all(|name| String::from_utf8_lossy(&encoders).contains(name));
-    if !found {
-        kit::testing::skipped(test, "there is no ffmpeg with libx264 and libmp3lame");
-    }
-    found
-}
-
 /// Two-second segments of H.264 with B-frames at 10 fps, and of AAC at 48 kHz unless `options` say otherwise.
 pub(super) fn encode(segments: usize, options: &str) -> Vec<Vec<u8>> {
     let folder = Folder::new();

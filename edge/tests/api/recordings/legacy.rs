@@ -2,7 +2,7 @@
 
 use super::{
     Folder, ID,
-    clips::{AUDIO_PID, DecodedTrack, VIDEO_PID, encode, has_ffmpeg, without},
+    clips::{AUDIO_PID, DecodedTrack, VIDEO_PID, encode, without},
     decoded::Decoded,
 };
 use crate::helpers::{World, header, live::clip, refused};
@@ -36,9 +36,6 @@ async fn check(cases: Vec<Case<'_>>) {
 
 #[actix_web::test]
 async fn an_mp4_has_exactly_the_tracks_with_media() {
-    if !has_ffmpeg("an_mp4_has_exactly_the_tracks_with_media") {
-        return;
-    }
     let both = encode(6, "");
     let mp3 = encode(2, "-c:a libmp3lame -ar 11025");
     let video = without(AUDIO_PID, &both);
@@ -59,9 +56,6 @@ async fn an_mp4_has_exactly_the_tracks_with_media() {
 
 #[actix_web::test]
 async fn an_mp4_stays_in_sync_across_pauses_reconnects_jumps_and_wraps() {
-    if !has_ffmpeg("an_mp4_stays_in_sync_across_pauses_reconnects_jumps_and_wraps") {
-        return;
-    }
     let long = encode(10, "");
     let early = encode(2, "");
     let late = encode(2, "-output_ts_offset 3600");
@@ -81,9 +75,6 @@ async fn an_mp4_stays_in_sync_across_pauses_reconnects_jumps_and_wraps() {
 
 #[actix_web::test]
 async fn audio_keeps_its_speed_when_the_sample_rate_changes() {
-    if !has_ffmpeg("audio_keeps_its_speed_when_the_sample_rate_changes") {
-        return;
-    }
     let folder = Folder::new();
     let (world, _) = World::with_store(&folder, &[]).await;
     let id = folder.store(&world, &[encode(1, "-ac 2"), encode(5, "-ar 44100")]);
@@ -93,9 +84,6 @@ async fn audio_keeps_its_speed_when_the_sample_rate_changes() {
 
 #[actix_web::test]
 async fn an_incomplete_download_never_looks_whole() {
-    if !has_ffmpeg("an_incomplete_download_never_looks_whole") {
-        return;
-    }
     let folder = Folder::new();
     let mut segments = encode(20, "");
     let (world, _) = World::with_store(&folder, &[]).await;

@@ -5,7 +5,7 @@ use crate::{
     drain::Process,
     helpers::{Opened, World, header, refused, until},
 };
-use kit::testing::{free_port, skipped};
+use kit::testing::free_port;
 use reqwest::Client;
 use std::{
     cell::RefCell,
@@ -19,15 +19,10 @@ const SHIPPED: &str = include_str!("../../../../deploy/systemd/haproxy-https.cfg
 const FIRST: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 0, 0, 2));
 const SECOND: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 0, 0, 3));
 
-/// Reports `test` as skipped if the program is missing.
-fn find_haproxy(test: &str) -> Option<PathBuf> {
+fn find_haproxy() -> PathBuf {
     let paths = std::env::var_os("PATH").unwrap_or_default();
     let folders = std::env::split_paths(&paths).chain(["/usr/sbin".into()]);
-    let found = folders.map(|folder| folder.join("haproxy")).find(|program| program.is_file());
-    if found.is_none() {
-        skipped(test, "no haproxy");
-    }
-    found
+    folders.map(|folder| folder.join("haproxy")).find(|program| program.is_file()).expect("HAProxy is installed")
 }
 
 fn client_at(address: IpAddr) -> Client {
@@ -64,7 +59,7 @@ impl Balancer {
 
 #[actix_web::test]
 async fn tokens_and_rate_limits_see_the_address_of_the_client() {
-    let Some(program) = find_haproxy("tokens_and_rate_limits_see_the_address_of_the_client") else { return };
+    let program = find_haproxy();
     let world = World::with(1, &settings(&[("EDGE_RATE_LIMIT", "5:20")])).await;
     let balancer = Balancer::start(&program, &world.tls).await;
     let first = client_at(FIRST);
@@ -86,7 +81,7 @@ async fn tokens_and_rate_limits_see_the_address_of_the_client() {
 
 #[actix_web::test]
 async fn a_client_of_a_frozen_edge_moves_to_another() {
-    let Some(program) = find_haproxy("a_client_of_a_frozen_edge_moves_to_another") else { return };
+    let program = find_haproxy();
     let world = World::with(1, &settings(&[])).await;
     let healthy = header(&world.get(0, "/healthz").await, "x-keystone-edge");
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, free_port()));

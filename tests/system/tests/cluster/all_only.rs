@@ -1,4 +1,4 @@
-//! What takes too long for every change: `make test-all` runs it, `make test` does not.
+//! What takes too long for every change. `make release-check` runs it.
 use crate::{
     clients::third_party,
     support::{Up, has_srs},
@@ -31,16 +31,15 @@ async fn the_doctor_is_clean_on_a_right_cluster_and_finds_ten_planted_faults() {
 
 #[tokio::test]
 async fn alerts_rise_by_real_faults_and_no_panel_is_empty() {
-    Box::pin(crate::observe::alerts_rise_and_panels_have_data("alerts_rise_by_real_faults_and_no_panel_is_empty"))
-        .await;
+    Box::pin(crate::observe::alerts_rise_and_panels_have_data()).await;
 }
 
 #[tokio::test]
 async fn alerts_rise_by_load_and_by_publishers_at_a_node() {
-    Box::pin(crate::faults::of_load("alerts_rise_by_load_and_by_publishers_at_a_node")).await;
+    Box::pin(crate::faults::of_load()).await;
 }
 
 #[tokio::test]
 async fn alerts_fire_for_flapping_nodes_and_long_database_outages() {
-    Box::pin(crate::faults::of_nodes_and_stores("alerts_fire_for_flapping_nodes_and_long_database_outages")).await;
+    Box::pin(crate::faults::of_nodes_and_stores()).await;
 }

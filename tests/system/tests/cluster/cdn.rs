@@ -16,9 +16,7 @@ const VIEWERS: usize = 30;
 
 #[tokio::test]
 async fn nginx_shares_public_hls_and_stores_nothing_private() {
-    let Ok(program) = supervisor::tools::system(&Config::from_process().unwrap(), "nginx", "nginx-light") else {
-        return kit::testing::skipped("nginx_shares_public_hls_and_stores_nothing_private", "needs nginx");
-    };
+    let program = supervisor::tools::system(&Config::from_process().unwrap(), "nginx", "nginx-light").unwrap();
     let up = Up::launch(Media::Builtin, &[("EDGE_HLS_CDN", "true")], |options| options).await;
     let dir = Scratch::new("nginx");
     // The cluster has reserved this port, which built-in nodes do not use.

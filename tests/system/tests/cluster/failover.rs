@@ -114,9 +114,8 @@ async fn a_cluster_drains_from_real_srs_5_to_the_installed_srs_without_losing_a_
     let dir = Scratch::new("cluster");
     let mut place = Place::new(&dir, &[]).unwrap();
     let installed = supervisor::tools::media(&place.config, Media::Srs);
-    let (Some(old), Ok(MediaChoice::Srs { program: new, version })) = (place.config.on_path("srs5"), installed) else {
-        return kit::testing::skipped("a_cluster_drains_from_real_srs_5", "needs `srs` and `srs5` on the PATH");
-    };
+    let Ok(MediaChoice::Srs { program: new, version }) = installed else { panic!("there is no SRS: {installed:?}") };
+    let old = place.config.on_path("srs5").expect("srs5 is on the PATH");
     let link = dir.path().join("srs");
     symlink(old, &link).unwrap();
     place.config.srs_bin = Some(link.clone());

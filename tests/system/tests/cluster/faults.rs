@@ -37,8 +37,8 @@ fn three_nodes(options: Options) -> Options {
 }
 
 /// Slow stores, publishers that go straight to a node, a process that gets no turn, and one without descriptors.
-pub(crate) async fn of_load(test: &str) {
-    let Some(mut watched) = Watched::start(test, three_nodes).await else { return };
+pub(crate) async fn of_load() {
+    let mut watched = Watched::start(three_nodes).await;
     let publishers = watched.locked_tables().await;
     watched.intruders().await;
     watched.frozen_control(&publishers).await;
@@ -48,8 +48,8 @@ pub(crate) async fn of_load(test: &str) {
 }
 
 /// Nodes that come and go, also while Redis is unavailable, and Postgres away for so long that hooks are lost.
-pub(crate) async fn of_nodes_and_stores(test: &str) {
-    let Some(mut watched) = Watched::start(test, three_nodes).await else { return };
+pub(crate) async fn of_nodes_and_stores() {
+    let mut watched = Watched::start(three_nodes).await;
     watched.node_lost_without_redis().await;
     watched.flapping_nodes().await;
     watched.postgres_outage().await;

@@ -102,10 +102,6 @@ async fn the_client_address_cannot_be_made_up(up: &Up) {
 }
 
 async fn pages_come_from_the_build(up: &Up) {
-    if !repository().join("web/dist/index.html").exists() {
-        kit::testing::skipped("pages_come_from_the_build", "web/dist is not built: `make web`");
-        return;
-    }
     for path in ["/", "/watch/some-stream"] {
         let page = reqwest::get(format!("{}{path}", up.cluster.origin())).await.unwrap();
         assert_eq!(page.status(), StatusCode::OK);

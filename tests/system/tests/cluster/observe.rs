@@ -34,8 +34,8 @@ pub(crate) struct Watched {
 }
 
 /// Alerts by real faults, then the panels.
-pub(crate) async fn alerts_rise_and_panels_have_data(test: &str) {
-    let Some(mut watched) = Watched::start(test, |options| options).await else { return };
+pub(crate) async fn alerts_rise_and_panels_have_data() {
+    let mut watched = Watched::start(|options| options).await;
     let mut drill = drill::Watch::start(&watched.up, watched.up.cluster.plan().ports.drill());
     drill.report().await;
     watched.scraped("rate(keystone_drill_frames_lost_total[1m])").await;
@@ -57,20 +57,12 @@ pub(crate) async fn alerts_rise_and_panels_have_data(test: &str) {
 }
 
 impl Watched {
-    /// `None`, and a word about it, where there is no Prometheus.
-    pub(crate) async fn start(test: &str, change: impl FnOnce(Options) -> Options) -> Option<Self> {
+    pub(crate) async fn start(change: impl FnOnce(Options) -> Options) -> Self {
         let mut up = Up::start_with(Media::Builtin, change).await;
-        let specs = match observe::specs(up.cluster.plan(), &Config::from_process().unwrap()) {
-            Ok(specs) => specs,
-            Err(error) => {
-                kit::testing::skipped(test, &error.to_string());
-                up.stop().await;
-                return None;
-            }
-        };
+        let specs = observe::specs(up.cluster.plan(), &Config::from_process().unwrap()).unwrap();
         up.cluster.children().start(specs).await.unwrap();
         let prometheus = format!("http://127.0.0.1:{}/api/v1", up.cluster.plan().ports.prometheus());
-        Some(Self { up, prometheus, http: reqwest::Client::new() })
+        Self { up, prometheus, http: reqwest::Client::new() }
     }
 
     async fn publish(&self, stream: &StreamId) -> SessionHandle {

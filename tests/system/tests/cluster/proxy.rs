@@ -99,9 +99,7 @@ impl Visitor {
 
 #[tokio::test]
 async fn addresses_and_urls_are_right_behind_nginx() {
-    let Ok(program) = supervisor::tools::system(&Config::from_process().unwrap(), "nginx", "nginx-light") else {
-        return kit::testing::skipped("addresses_and_urls_are_right_behind_nginx", "needs nginx");
-    };
+    let program = supervisor::tools::system(&Config::from_process().unwrap(), "nginx", "nginx-light").unwrap();
     let outgoing = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let up = start(&outgoing).await;
     // The cluster has reserved this port, which built-in nodes do not use.

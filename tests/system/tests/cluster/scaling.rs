@@ -20,9 +20,7 @@ mod all_only {
 
     #[tokio::test]
     async fn edges_are_wanted_before_the_first_frame() {
-        let Some(watched) = Watched::start("edges_are_wanted_before_the_first_frame", |options| options).await else {
-            return;
-        };
+        let watched = Watched::start(|options| options).await;
         let wants = async |edges: u32| watched.scraped(&format!("{} == {edges}", shipped_query())).await;
         wants(1).await;
         let id = watched.up.stream(Visibility::Public).await.id;

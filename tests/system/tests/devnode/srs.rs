@@ -13,7 +13,7 @@ const MODEL: &str = "srs5";
 #[tokio::test]
 async fn real_srs_carries_frames_from_the_publisher_to_two_viewers() {
     need("ffmpeg");
-    let Some(srs) = srs::start("srs", None).await else { return };
+    let srs = srs::start("srs", None).await;
     let url = |role: &str| format!("{}/rtc/v1/{role}/?app=live&stream=one", srs.api);
     let publisher = media::publish(PublishOptions { url: url("whip"), ..Default::default() }).await.unwrap();
     publisher.until(PATIENCE, |stats| stats.frames_video >= 15 && stats.frames_audio >= 15).await.unwrap();
@@ -144,10 +144,10 @@ async fn rtmp_story(rtmp: &str, hooks: &HookServer) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn the_built_in_node_tells_the_same_story_as_real_srs() {
+async fn the_built_in_node_tells_the_same_story_as_real_srs_5() {
     need("ffmpeg");
     let hooks = judge().await;
-    let Some(srs) = srs::start(MODEL, Some(&hooks.url)).await else { return };
+    let srs = srs::start(MODEL, Some(&hooks.url)).await;
     let real = story(&srs.api, &hooks).await;
     let (_node, built_in) = {
         let hooks = judge().await;
@@ -159,10 +159,10 @@ async fn the_built_in_node_tells_the_same_story_as_real_srs() {
 }
 
 #[tokio::test]
-async fn the_built_in_node_tells_of_rtmp_as_real_srs_does() {
+async fn the_built_in_node_tells_of_rtmp_as_real_srs_5_does() {
     need("ffmpeg");
     let hooks = judge().await;
-    let Some(srs) = srs::start(MODEL, Some(&hooks.url)).await else { return };
+    let srs = srs::start(MODEL, Some(&hooks.url)).await;
     let mut real = rtmp_story(&srs.rtmp, &hooks).await;
     // SRS 5.0.213 also sends `on_unpublish` for the publisher that found the stream busy. 5.0.216, 6 and the built-in node do not.
     real.retain(|hook| !(hook.starts_with("OnUnpublish") && hook.contains("?token=second")));

@@ -20,13 +20,8 @@ impl Drop for Srs {
     }
 }
 
-/// Starts SRS and waits for its API; `None`, with a plain line, when there is no `program`. All hooks go to `hook_url`.
-pub async fn start(program: &str, hook_url: Option<&str>) -> Option<Srs> {
-    if !super::found(program) {
-        let test = std::thread::current().name().unwrap_or("a test of the media node").to_owned();
-        kit::testing::skipped(&test, &format!("there is no `{program}` on the PATH"));
-        return None;
-    }
+/// Starts SRS and waits for its API. All hooks go to `hook_url`.
+pub async fn start(program: &str, hook_url: Option<&str>) -> Srs {
     let dir = std::env::temp_dir().join(format!("keystone-srs-{}", uuid::Uuid::new_v4().simple()));
     std::fs::create_dir_all(dir.join("html")).unwrap();
     let rtmp = kit::testing::free_port();
@@ -67,7 +62,7 @@ pub async fn start(program: &str, hook_url: Option<&str>) -> Option<Srs> {
     };
     let versions = format!("{}/api/v1/versions", srs.api);
     super::eventually("SRS answers", || async { reqwest::get(&versions).await.ok() }).await;
-    Some(srs)
+    srs
 }
 
 /// A port nobody has just now; SRS cannot take port 0.
