@@ -50,8 +50,6 @@ name=keystone-live_${version}_$arch
 tar -C "$tree" --owner=0 --group=0 --sort=name -czf "$out/$name.tar.gz" etc usr
 
 install -D -t "$tree/DEBIAN" scripts/debian/postinst scripts/debian/prerm scripts/debian/postrm
-install -D -m 644 scripts/debian/preferences "$tree/etc/apt/preferences.d/keystone-live.pref"
-echo /etc/apt/preferences.d/keystone-live.pref >"$tree/DEBIAN/conffiles"
 libc=$(objdump -T "$tree"/usr/bin/* | sed -n 's/.*GLIBC_\([0-9.]*\).*/\1/p' | sort -Vu | tail -n 1)
 sed "/^#/d; s/@VERSION@/$version/; s/@ARCH@/$arch/; s/@LIBC@/$libc/" scripts/debian/control >"$tree/DEBIAN/control"
 [ "$profile" = release ] && compression=xz || compression=none

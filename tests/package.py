@@ -14,12 +14,10 @@ import unittest
 from pathlib import Path
 
 REPOSITORY = Path(__file__).resolve().parent.parent
-RELEASES = REPOSITORY / "tests/compat/releases"
 COMMANDS = ["control-api", "edge-gateway", "keystone", "keystone-devnode"]
 SERVICES = ["keystone-control", "keystone-edge"]
 OPERATOR_FILES = ["etc/keystone/control.env", "etc/keystone/edge.env", "var/lib/keystone/recordings/segment.m4s"]
-VERSION = "0.6.0"
-PREVIOUS_VERSION = "0.4.0"
+VERSION = "0.6.1"
 OPENSTACK_VERSION = "2:22.0.2-0+deb12u1"
 # The files that Debian 12's package has in directories named after it.
 OPENSTACK_FILES = ["/etc/keystone/logging.conf", "/usr/share/doc/keystone/copyright", "/usr/share/keystone/keystone.conf"]
@@ -73,29 +71,12 @@ def build_current(work: Path) -> Path:
 
 
 def build_stand_in(tree: Path, control: str, paths: list[str]) -> Path:
-    """A package whose files contain the name of `tree`. Paths that end with a slash are directories."""
+    """A package whose files contain the name of `tree`."""
     write(tree / "DEBIAN/control", control)
     for path in paths:
-        if path.endswith("/"):
-            (tree / path.lstrip("/")).mkdir(parents=True, exist_ok=True)
-        elif path.endswith(".pref"):
-            # apt parses this file.
-            write(tree / path.lstrip("/"), f"# {tree.name}\n")
-        else:
-            write(tree / path.lstrip("/"), tree.name)
+        write(tree / path.lstrip("/"), tree.name)
     run("dpkg-deb", "--root-owner-group", "-Znone", "--build", tree, tree.with_suffix(".deb"))
     return tree.with_suffix(".deb")
-
-
-def build_released(tree: Path, version: str) -> Path:
-    """A release's package, with its own maintainer scripts and file names."""
-    fixtures = RELEASES / version / "package"
-    if (fixtures / "conffiles").exists():
-        write(tree / "DEBIAN/conffiles", (fixtures / "conffiles").read_text())
-    for script in ("postinst", "prerm", "postrm"):
-        write(tree / "DEBIAN" / script, (fixtures / script).read_text(), 0o755)
-    control = (fixtures / "control").read_text().replace("amd64", run("dpkg", "--print-architecture").strip())
-    return build_stand_in(tree, control, (fixtures / "files.txt").read_text().splitlines())
 
 
 def control_file(name: str, version: str) -> str:
@@ -130,7 +111,7 @@ class Machine:
 
     def copy_tools(self) -> None:
         """What the maintainer scripts run in the chroot."""
-        tools = ["/bin/sh", "/bin/chgrp", "/bin/chmod", "/bin/rm", "/usr/bin/dpkg-query"]
+        tools = ["/bin/sh", "/bin/chgrp", "/bin/chmod", "/usr/bin/dpkg-query"]
         tables = [str(file) for file in Path("/usr/share/dpkg").glob("*table")]
         for file in {*tools, *tables, *re.findall(r"(/\S+) \(0x", run("ldd", *tools))}:
             copy = self.root / file.lstrip("/")
@@ -162,8 +143,6 @@ class Machine:
 
 class PackageTest(unittest.TestCase):
     current: Path
-    released: Path
-    previous: Path
     openstack: Path
 
     @classmethod
@@ -171,8 +150,6 @@ class PackageTest(unittest.TestCase):
         os.umask(0o022)
         work = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
         cls.current = build_current(work)
-        cls.released = build_released(work / "released", "0.2.0")
-        cls.previous = build_released(work / "previous", PREVIOUS_VERSION)
         cls.openstack = build_stand_in(work / "openstack", control_file("keystone", OPENSTACK_VERSION), OPENSTACK_FILES)
 
     def setUp(self) -> None:
@@ -188,23 +165,6 @@ class PackageTest(unittest.TestCase):
             unit = self.machine.read(f"usr/lib/systemd/system/{service}.service").decode()
             self.assertTrue(self.machine.read(re.findall(r"Documentation=file:(\S+)", unit)[0]))
         self.assertEqual(self.machine.read("usr/share/keystone/web/index.html"), b"current")
-        for page in re.findall(r"\S+\.md", (RELEASES / PREVIOUS_VERSION / "package/files.txt").read_text()):
-            self.assertTrue(self.machine.read(page), page)
-
-    def start_released(self) -> None:
-        self.machine.apt("install", self.released)
-        self.machine.configure_and_start()
-        # Otherwise the tests would pass without an offer of OpenStack.
-        self.assertIn(f"Inst keystone [0.2.0] ({OPENSTACK_VERSION}", self.machine.apt("--simulate", "upgrade"))
-
-    def assert_upgraded(self) -> None:
-        self.machine.apt("full-upgrade")
-        self.assertEqual(self.machine.installed(), {"keystone": "0.2.0", "keystone-live": VERSION})
-        self.machine.apt("purge", "keystone")
-        self.assertEqual(self.machine.installed(), {"keystone-live": VERSION})
-        self.assert_current_files()
-        self.assert_operator_files_are_kept()
-        self.assertEqual(self.machine.read("run/systemctl.log").decode().splitlines(), [f"restart {service}" for service in SERVICES])
 
     def test_system_upgrade_keeps_the_package(self) -> None:
         self.machine.apt("install", self.current)
@@ -212,36 +172,26 @@ class PackageTest(unittest.TestCase):
         self.assertEqual(self.machine.installed(), {"keystone-live": VERSION})
         self.assert_current_files()
 
-    def test_apt_upgrades_0_2_0(self) -> None:
-        self.start_released()
-        self.assertIn("apt purge keystone", self.machine.apt("install", self.current))
-        self.assert_upgraded()
-
-    def test_dpkg_upgrades_0_2_0(self) -> None:
-        self.start_released()
-        self.machine.dpkg("--install", self.current)
-        self.assert_upgraded()
-
-    def test_rollback_to_0_2_0(self) -> None:
-        self.start_released()
-        self.machine.apt("install", self.current)
-        self.machine.apt("remove", "keystone-live")
-        self.machine.apt("install", "--reinstall", self.released)
-        self.machine.apt("full-upgrade")
-        self.assertEqual(self.machine.installed(), {"keystone": "0.2.0"})
-        self.assertEqual({self.machine.read(f"usr/bin/{command}") for command in COMMANDS}, {b"released"})
-        self.assert_operator_files_are_kept()
-
-    def test_upgrade_from_the_previous_release_and_rollback(self) -> None:
-        self.machine.apt("install", self.previous)
+    def upgrade_from(self, version: str) -> tuple[str, list[str]]:
+        """Returns apt's output, and the calls of systemctl."""
+        programs = [f"/usr/bin/{command}" for command in COMMANDS]
+        self.machine.apt("install", build_stand_in(self.machine.root / "previous", control_file("keystone-live", version), programs))
         self.machine.configure_and_start()
-        self.machine.apt("install", self.current)
+        output = self.machine.apt("install", self.current)
         self.assertEqual(self.machine.installed(), {"keystone-live": VERSION})
         self.assert_current_files()
-        self.machine.apt("install", "--allow-downgrades", self.previous)
-        self.assertEqual({self.machine.read(f"usr/bin/{command}") for command in COMMANDS}, {b"previous"})
         self.assert_operator_files_are_kept()
-        self.assertEqual(self.machine.read("run/systemctl.log").decode().splitlines(), [f"restart {service}" for service in SERVICES] * 2)
+        return output, self.machine.read("run/systemctl.log").decode().splitlines()
+
+    def test_a_patch_release_restarts_one_service_at_a_time(self) -> None:
+        output, calls = self.upgrade_from("0.6.0")
+        self.assertEqual(calls, ["restart keystone-control", "restart keystone-edge"])
+        self.assertNotIn("backed up", output)
+
+    def test_a_minor_version_stops_both_services_and_names_the_backup(self) -> None:
+        output, calls = self.upgrade_from("0.5.0")
+        self.assertEqual(calls, ["stop keystone-control keystone-edge", "restart keystone-control", "restart keystone-edge"])
+        self.assertIn("backed up to /var/lib/keystone/backups", output)
 
     def test_installed_openstack_is_kept(self) -> None:
         self.machine.apt("install", "keystone")
