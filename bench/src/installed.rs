@@ -1,4 +1,4 @@
-//! Benchmarks the whole installation of docs/server.md, as `make scenarios` runs it: in a network namespace, behind a link of 1 Gbit/s.
+//! Benchmarks the whole installation of docs/server.md, as `keystone-trials scenarios` runs it: in a network namespace, behind a link of 1 Gbit/s.
 
 mod hls_cost;
 mod hls_latency;
