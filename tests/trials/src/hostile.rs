@@ -85,7 +85,7 @@ async fn play(args: &cli::Hostile, cluster: &mut Cluster) -> anyhow::Result<Vec<
     let streams = Box::pin(Streams::open(cluster)).await?;
     let mut rows = Vec::new();
     for attack in std::iter::once(None).chain(trial::chosen(&args.only).iter().copied().map(Some)) {
-        let mut row = streams.measure(attack, args.lasts).await;
+        let row = streams.measure(attack, args.lasts).await;
         page::lines(&row).iter().for_each(|line| say::out(line));
         rows.push(row);
         tokio::time::sleep(REST).await;

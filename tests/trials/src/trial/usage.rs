@@ -80,7 +80,6 @@ impl Usage {
 #[derive(Debug)]
 struct Stat {
     name: String,
-    parent: u32,
     /// User and system time.
     ticks: u64,
     /// The same of the children that it has waited for.
@@ -94,7 +93,6 @@ impl Stat {
         let field = |number: usize| rest.split(' ').nth(number - 3)?.parse::<u64>().ok();
         Some(Self {
             name: name.to_owned(),
-            parent: field(4)?.try_into().ok()?,
             ticks: field(14)? + field(15)?,
             reaped_ticks: field(16)? + field(17)?,
         })
