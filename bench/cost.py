@@ -15,8 +15,9 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests/compat"))
-from harness import Cluster, until
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "tests"))
+from harness.cluster import Cluster
+from processes import until
 
 VIEWERS = 400
 WATCH_SECONDS = 30

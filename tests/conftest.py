@@ -1,12 +1,16 @@
 """Selects tests by the settings of the run, and provides the fixtures that all folders share (README.md)."""
 
 import os
+import tempfile
+from pathlib import Path
 
 import pytest
 
-from harness import environment, selection
+from harness import environment, isolation, selection
+from harness.cluster import Cluster
 from harness.environment import ROOT
 
+RELEASE_TIMEOUT_SECONDS = 7200
 SEED = pytest.StashKey[int]()
 SHARD = pytest.StashKey[slice]()
 
@@ -18,7 +22,8 @@ def pytest_configure(config):
         config.stash[SHARD] = selection.shard(os.environ.get("KEYSTONE_SHARD") or "1/1")
     except ValueError as error:
         raise pytest.UsageError(str(error)) from error
-    config.option.xmlpath = config.option.xmlpath or str(ROOT / ".keystone/reports/pytest.xml")
+    if not isolation.IS_INSIDE:
+        config.option.xmlpath = config.option.xmlpath or str(ROOT / ".keystone/reports/pytest.xml")
     os.environ["KEYSTONE_SEED"] = str(config.stash[SEED])
     # As in the Makefile: the tools that scripts/setup.sh installs, and Debian's servers.
     os.environ["PATH"] = f"{ROOT}/.keystone/bin:{os.environ['PATH']}:/usr/sbin:/sbin"
@@ -44,11 +49,15 @@ def sample(items, seed):
 @pytest.hookimpl(wrapper=True)
 def pytest_collection_modifyitems(config, items):
     is_by_name = config.option.keyword or any("::" in argument for argument in config.args)
-    if not is_by_name and not environment.is_set("KEYSTONE_ALL"):
+    if not is_by_name and not environment.RUNS_ALL:
         keep(config, items, sample(items, config.stash[SEED]))
     # pytest applies -k and -m here.
     yield
     keep(config, items, items[config.stash[SHARD]])
+    for item in items:
+        if item.get_closest_marker("release") and not item.get_closest_marker("timeout"):
+            item.add_marker(pytest.mark.timeout(RELEASE_TIMEOUT_SECONDS))
+    items[:] = map(isolation.isolate, items)
 
 
 def pytest_runtest_setup(item):
@@ -57,7 +66,7 @@ def pytest_runtest_setup(item):
 
 
 def fail_if_strict(report):
-    if report.skipped and not hasattr(report, "wasxfail") and environment.is_set("KEYSTONE_TEST_STRICT"):
+    if report.skipped and not hasattr(report, "wasxfail") and environment.IS_STRICT:
         report.outcome = "failed"
         report.longrepr = f"KEYSTONE_TEST_STRICT=1 allows no skip. {report.longrepr[2]}"
     return report
@@ -84,3 +93,10 @@ def programs():
     folder = environment.programs_folder()
     assert (folder / "keystone").exists(), f"{folder} has no programs: run `make build`, or set KEYSTONE_PROGRAMS"
     return folder
+
+
+@pytest.fixture
+def cluster(programs):
+    """A cluster that is not up yet. Its folder is not in `tmp_path`, which PostgreSQL's user cannot enter."""
+    with tempfile.TemporaryDirectory(prefix="keystone-test-") as home:
+        yield Cluster(programs, Path(home))

@@ -1,4 +1,7 @@
-"""Runs programs and waits for conditions, for every test that is written in Python."""
+"""Runs programs and waits for conditions, for every test that is written in Python.
+
+It is not in harness/, because deploy/checks/front.py imports it from here.
+"""
 
 import os
 import socket
@@ -7,7 +10,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TypeVar
+from typing import IO, TypeVar
 
 T = TypeVar("T")
 WAIT_TIMEOUT = 120
@@ -26,10 +29,10 @@ def run(*command: str | Path, stdin: str = "", env: dict[str, str] | None = None
 
 
 @contextmanager
-def process(folder: Path, *command: str | Path) -> Iterator[Iterable[str]]:
+def process(folder: Path, *command: str | Path, stderr: IO[str] | None = None) -> Iterator[Iterable[str]]:
     """Runs a program in the background and yields its output. It also ends if this script is killed."""
     guarded: list[str | Path] = ["setpriv", "--pdeathsig", "TERM", *command]
-    with subprocess.Popen(guarded, cwd=folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True) as child:
+    with subprocess.Popen(guarded, cwd=folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=stderr, text=True) as child:
         try:
             yield child.stdout or []
         finally:

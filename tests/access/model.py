@@ -151,8 +151,6 @@ class Model:
     expiry_paused: bool = False
     backup: "Model | None" = None
     was_restored: bool = False
-    # Before 0.5, a manager has nothing to accept.
-    asks_managers: bool = True
 
     # Who sees what.
 

@@ -20,7 +20,6 @@ ANYONE_SHARE = 0.08
 class Rules:
     """What a run can do."""
 
-    version: tuple[int, ...]
     # It has encoders, cameras and viewers instead of seeded recordings.
     live: bool
     # A trim or clip may start between keyframes.
@@ -38,8 +37,6 @@ class Operation:
     """
 
     weight: ClassVar[float] = 0
-    # The first version that has it.
-    since: ClassVar[tuple[int, int]] = (0, 4)
 
     def __init_subclass__(cls) -> None:
         dataclass(cls)
@@ -125,8 +122,6 @@ def draw(kind: type[Operation], model: Model, rng: random.Random, number: int) -
 def is_possible(step: Operation, model: Model, rules: Rules) -> bool:
     values = vars(step)
     stream = values.get("stream")
-    if step.since > rules.version:
-        return False
     if stream and stream not in model.streams:
         return False
     if by := values.get("by"):

@@ -169,8 +169,7 @@ def of_stream(world: World, caller: Caller, recordings: list[str]) -> Iterator[P
     yield Probe(caller, "list", read(world, caller, f"{path}/recordings", names), expect_all)
     yield timeline(world, caller)
     yield from map(get, recordings)
-    if world.stage.version >= (0, 5):
-        yield Probe(caller, "expired list", read(world, caller, f"{path}/recordings", names, "expired=true"), expect_expired)
+    yield Probe(caller, "expired list", read(world, caller, f"{path}/recordings", names, "expired=true"), expect_expired)
 
 
 def of_account(world: World, caller: Caller) -> Iterator[Probe]:
@@ -204,9 +203,8 @@ def of_account(world: World, caller: Caller) -> Iterator[Probe]:
     yield Probe(caller, "own streams", read(world, caller, "/streams", streams, "owner=me"), lambda model: expect_streams(model, own(model)))
     yield Probe(caller, "own recordings", read(world, caller, "/recordings", recordings), expect_recordings)
     yield Probe(caller, "schedule", read(world, caller, "/schedule", streams), expect_schedule)
-    if world.stage.version >= (0, 5):
-        look = read(world, caller, "/streams", streams, "owner=offered")
-        yield Probe(caller, "offered streams", look, lambda model: expect_streams(model, offered(model)))
+    look = read(world, caller, "/streams", streams, "owner=offered")
+    yield Probe(caller, "offered streams", look, lambda model: expect_streams(model, offered(model)))
 
 
 def of_operator(world: World, stream: str) -> Iterator[Probe]:

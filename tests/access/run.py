@@ -96,7 +96,7 @@ async def main(arguments: argparse.Namespace, home: Path) -> int:
     stage = Stage(arguments.programs.resolve(), home)
     if arguments.callback:
         stage.callback_settings = start_handler()
-    rules = Rules(stage.version, arguments.live, exact_cuts=stage.version >= (0, 5) and not arguments.keyframe_cuts)
+    rules = Rules(arguments.live, exact_cuts=not arguments.keyframe_cuts)
     parallel = arguments.parallel or (6 if rules.live else 32)
     if arguments.replay:
         sequences = [Sequence(arguments.seed, [parse_step(line) for line in file.read_text().strip().splitlines()]) for file in arguments.replay]

@@ -43,7 +43,7 @@ def generate(seed: int, length: int, rules: Rules) -> list[Operation]:
     if rules.live:
         factors |= {name: max(factors[name], 1) * factor for name, factor in LIVE_FACTORS.items()}
     weights = [kind.weight * factors[kind.__name__] for kind in kinds]
-    model = Model(asks_managers=rules.version >= (0, 5))
+    model = Model()
     steps: list[Operation] = []
     opening = [steps_streams.Create, rng.choice([steps_streams.Record, steps_streams.Start])]
     for _ in range(DRAWS_MAX):
@@ -70,7 +70,7 @@ def simulate(step: Operation, model: Model) -> None:
 
 
 def possible_steps(steps: list[Operation], rules: Rules) -> Iterator[Operation]:
-    model = Model(asks_managers=rules.version >= (0, 5))
+    model = Model()
     for step in steps:
         if is_possible(step, model, rules):
             simulate(step, model)

@@ -17,9 +17,9 @@ from typing import Any
 
 from wire import Database, Server, Unexpected, until
 
-sys.path.append(str(Path(__file__).resolve().parent.parent / "compat"))
+sys.path.append(str(Path(__file__).resolve().parent.parent))
 
-from harness import Cluster, run  # noqa: E402
+from harness.cluster import Cluster  # noqa: E402
 
 SETTINGS = {
     "EDGE_RATE_LIMIT": "off",
@@ -42,7 +42,6 @@ CLIENTS = 2**22
 class Stage:
     def __init__(self, programs: Path, home: Path) -> None:
         self.cluster = Cluster(programs, home)
-        self.version = tuple(int(part) for part in re.findall(r"\d+", run(programs / "keystone", "--version"))[:2])
         self.api = Server()
         self.edge = Server()
         self.database = Database()
@@ -112,8 +111,7 @@ class Stage:
             # A job that is rightly paused leaves no trace.
             if self.expiry_paused and time.monotonic() - started > RETENTION_SECONDS:
                 return True
-            return not await self.database.run(f"""SELECT 1 FROM recordings r WHERE id = '{canary}'
-                                                   AND deleted_at IS NULL AND to_jsonb(r) ->> 'expired_at' IS NULL""")
+            return not await self.database.run(f"SELECT 1 FROM recordings WHERE id = '{canary}' AND deleted_at IS NULL AND expired_at IS NULL")
 
         await until("the retention job has run", has_run)
         await self.database.run(f"DELETE FROM recordings WHERE id = '{canary}'")
@@ -157,7 +155,7 @@ class Stage:
         self.expiry_paused = True
 
     async def resume(self) -> None:
-        if self.expiry_paused and self.version >= (0, 5):
+        if self.expiry_paused:
             await self.administer("POST", "/recordings/expiry:resume")
         self.expiry_paused = False
 

@@ -56,7 +56,6 @@ class Restore(ClusterOperation):
 
 class ResumeExpiry(ClusterOperation):
     weight = 3
-    since = (0, 5)
 
     def possible(self, model: Model, rules: Rules) -> bool:
         return model.expiry_paused

@@ -15,7 +15,6 @@ class SetSeats(Operation):
     """Gives the stream's owner a quota of no viewers, or of more than ever come."""
 
     weight = 1
-    since = (0, 5)
     stream: str
     seats: Literal[0, 10_000]
 
@@ -34,7 +33,6 @@ class ShareToken(Operation):
     """Several clients at one address use a token with a limit at once."""
 
     weight = 1
-    since = (0, 5)
     stream: str
     limit: Literal[1, 3]
 

@@ -40,12 +40,11 @@ class AddManager(StreamOperation):
         return await self.call(world, "POST", "/managers", {"email": world.email(self.account)})
 
     def apply(self, model: Model) -> None:
-        model.streams[self.stream].managers[self.account] = model.accounts[self.by].admin or not model.asks_managers
+        model.streams[self.stream].managers[self.account] = model.accounts[self.by].admin
 
 
 class Accept(StreamOperation):
     weight = 4
-    since = (0, 5)
 
     def possible(self, model: Model, rules: Rules) -> bool:
         return model.streams[self.stream].managers.get(self.by) is False

@@ -51,8 +51,7 @@ class Publish(RecordingOperation):
         return self.from_ms + self.late, self.to_ms and self.to_ms + self.late
 
     def possible(self, model: Model, rules: Rules) -> bool:
-        is_known = self.published_for is None or rules.version >= (0, 5)
-        return is_known and (rules.exact_cuts or not self.late) and not model.recordings[self.recording].running
+        return (rules.exact_cuts or not self.late) and not model.recordings[self.recording].running
 
     async def perform(self, world: World) -> Response:
         body = {"recording": world.recordings[self.recording].id, "from_ms": self.trim[0], "to_ms": self.trim[1]}
@@ -115,8 +114,7 @@ class Delete(RecordingOperation):
     weight = 0.5
 
     def possible(self, model: Model, rules: Rules) -> bool:
-        recording = model.recordings[self.recording]
-        return not recording.running and (rules.version >= (0, 5) or not recording.expired)
+        return not model.recordings[self.recording].running
 
     def permitted(self, model: Model) -> bool:
         return model.manages(self.by, self.stream)
@@ -132,7 +130,6 @@ class Clip(RecordingOperation):
     """From a position in `recording` to one in `last`."""
 
     weight = 2
-    since = (0, 5)
     name: str
     last: str
     from_ms: From
@@ -224,7 +221,6 @@ class SetRetention(StreamOperation):
 
 class RestoreRecording(RecordingOperation):
     weight = 4
-    since = (0, 5)
 
     def possible(self, model: Model, rules: Rules) -> bool:
         return model.recordings[self.recording].expired
@@ -250,9 +246,7 @@ class Wait(Operation):
         return bool(model.recordings)
 
     async def perform(self, world: World) -> None:
-        columns = {"recordings": ["finished_at"]}
-        if world.stage.version >= (0, 5):
-            columns = {"recordings": ["finished_at", "retained_from", "expired_at"], "clips": ["expires_at"]}
+        columns = {"recordings": ["finished_at", "retained_from", "expired_at"], "clips": ["expires_at"]}
         streams = ", ".join(f"'{stream}'" for stream in world.streams.values())
         for table, names in columns.items():
             changes = ", ".join(f"{name} = {name} - interval '{self.days * 24} hours'" for name in names)

@@ -78,7 +78,7 @@ class World:
 
     def __init__(self, stage: Stage) -> None:
         self.stage = stage
-        self.model = Model(asks_managers=stage.version >= (0, 5))
+        self.model = Model()
         self.name = secrets.token_hex(6)
         self.has_turn = False
         self.client = stage.new_client()

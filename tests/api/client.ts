@@ -1,4 +1,4 @@
-/** Creates a stream with the generated types, and prints where to publish and play it. `clients.py` runs this. */
+/** Creates a stream with the generated types, and prints where to publish and play it. `test_generated_clients.py` runs this. */
 import createClient from "openapi-fetch";
 import type { paths } from "./schema.d.ts";
 

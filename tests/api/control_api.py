@@ -6,6 +6,7 @@ import os
 import secrets
 import subprocess
 import sys
+import tempfile
 import time
 import urllib.parse
 import urllib.request
@@ -16,10 +17,11 @@ from typing import Any
 
 sys.path.append(str(Path(__file__).resolve().parents[1]))
 
+from harness.cluster import assert_no_panic  # noqa: E402
+from harness.environment import programs_folder  # noqa: E402
 from processes import reserve_port  # noqa: E402
 
-TARGET = Path(os.environ.get("CARGO_TARGET_DIR", Path(__file__).resolve().parents[2] / "target"))
-PROGRAM = str(Path(os.environ.get("KEYSTONE_BIN_DIR", TARGET / "debug")) / "control-api")
+PROGRAM = str(programs_folder() / "control-api")
 TIMEOUT_SECONDS = 60
 
 
@@ -51,11 +53,15 @@ def sql(database_url: str, statements: str) -> None:
 
 @contextlib.contextmanager
 def process(command: list[str], env: dict[str, str] | None = None) -> Iterator[None]:
-    with subprocess.Popen(command, env=env) as child:
+    with tempfile.TemporaryFile("a+") as log, subprocess.Popen(command, env=env, stderr=log) as child:
         try:
             yield
         finally:
             child.kill()
+            log.seek(0)
+            errors = log.read()
+            print(errors, end="", file=sys.stderr)
+            assert_no_panic(errors, command[0])
 
 
 @contextlib.contextmanager

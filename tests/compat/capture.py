@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Captures the fixtures of a release with its own programs: capture.py CHECKOUT PROGRAMS FOLDER. Needs SRS."""
+"""Captures the fixtures of a release with its own programs: capture.py PROGRAMS FOLDER. Needs SRS."""
 
 import json
 import shutil
@@ -10,9 +10,11 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
 
-from harness import CAMERA_SOURCE, HEVC, PASSWORD, Cluster, audio_frames, frames, request, run, totp, until, webhook_receiver
-from states import make_states
-from surface import surface
+sys.path.append(str(Path(__file__).resolve().parents[1]))
+
+from compat.states import make_states  # noqa: E402
+from harness.cluster import CAMERA_SOURCE, HEVC, PASSWORD, Cluster, audio_frames, frames, request, totp, webhook_receiver  # noqa: E402
+from processes import run, until  # noqa: E402
 
 EVENTS = ["stream.live", "stream.ended", "session.started", "session.ended", "recording.ready", "stream.encoder_changed"]
 CLIP = ["--from", "1.5", "--to", "3"]
@@ -286,9 +288,8 @@ def back_up(programs: Path, folder: Path) -> None:
         cluster.cli("backup", folder / "backup.zip", "--recordings", "--data", cluster.data)
 
 
-def main(checkout: Path, programs: Path, folder: Path) -> None:
+def main(programs: Path, folder: Path) -> None:
     folder.mkdir()
-    (folder / "surface.txt").write_text("".join(f"{line}\n" for line in sorted(surface(checkout, programs))))
     with tempfile.TemporaryDirectory() as home:
         cluster = Cluster(programs, Path(home))
         with cluster.up():

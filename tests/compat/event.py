@@ -2,7 +2,8 @@
 
 from typing import Any
 
-from harness import Cluster, frames, is_refused, request, run, until
+from harness.cluster import Cluster, frames, is_refused, request
+from processes import run, until
 
 Fixture = dict[str, Any]
 # Longer than the fixtures' retention.

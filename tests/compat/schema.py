@@ -4,13 +4,16 @@
 schema.py PROGRAMS writes control/schema.sql.
 """
 
-import difflib
 import sys
 import tempfile
 from collections.abc import Callable
 from pathlib import Path
 
-from harness import Cluster, run
+# When this runs as a script.
+sys.path.append(str(Path(__file__).resolve().parents[1]))
+
+from harness.cluster import Cluster  # noqa: E402
+from processes import run  # noqa: E402
 
 Sql = Callable[[str], str]
 
@@ -74,13 +77,6 @@ def describe_migrated(programs: Path) -> str:
         with cluster.up(stores_only=True):
             run(programs / "control-api", "migrate", env=cluster.settings)
             return describe(cluster.sql)
-
-
-def check_schema_file(programs: Path) -> None:
-    committed = SCHEMA_FILE.read_text().splitlines()
-    migrated = describe_migrated(programs).splitlines()
-    changes = list(difflib.unified_diff(committed, migrated, "control/schema.sql", "the migrated database", lineterm=""))
-    assert not changes, "\n".join([*changes, f"control/schema.sql is out of date: run `{REGENERATE}`"])
 
 
 if __name__ == "__main__":

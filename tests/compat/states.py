@@ -3,7 +3,8 @@
 from datetime import UTC, datetime
 from typing import Any
 
-from harness import Cluster, frames, is_refused, request, until
+from harness.cluster import Cluster, frames, is_refused, request
+from processes import until
 
 Fixture = dict[str, Any]
 RETENTION_DAYS = 30

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from harness import run
+from processes import run
 
 Schema = dict[str, Any]
 # Lines with this prefix restrict clients: they may disappear, but an existing request may not gain one.
@@ -158,8 +158,32 @@ def surface(checkout: Path, programs: Path) -> set[str]:
     return lines
 
 
-def breaks(released: set[str], current: set[str]) -> list[str]:
-    """What a client of the release would miss in the current version."""
-    removed = [f"removed: {line}" for line in released - current if not line.startswith(REQUIRED)]
+def announced(changelog: str, release: str) -> set[str]:
+    """What the upgrade steps of the versions after `release` have in backticks, without a setting's value or a metric's labels."""
+    later, heading, _ = changelog.partition(f"\n## {release}")
+    assert heading, f"the changelog has no version {release}"
+    steps = "".join(re.findall(r"^### Upgrade steps\n(.*?)(?=^#{2,3} |\Z)", later, re.MULTILINE | re.DOTALL))
+    return {re.sub(r"(?<=\w)[={].*", "", name) for name in quoted(steps)}
+
+
+def scopes(line: str) -> list[str]:
+    """The name in a line, after the names that contain it: `field A.b: string` has `field`, `field A` and `field A.b`."""
+    name = line.partition(": ")[0]
+    return [name[: part.end()] for part in re.finditer(r"[^ .\[\]]+", name)]
+
+
+def is_announced(line: str, remaining: set[str], names: set[str]) -> bool:
+    """Whether one of `names` is the line's own, or that of a command, route or object around it that is gone too."""
+    *outer, own = scopes(line)
+    gone = [own, *(scope for scope in outer if scope not in remaining)]
+    # The manual also names metrics without their prefix.
+    return any(scope.endswith((f" {name}", f".{name}", f"metric keystone_{name}")) for scope in gone for name in names)
+
+
+def breaks(released: set[str], current: set[str], names: set[str]) -> list[str]:
+    """What a client of the release would miss in the current version, unless the upgrade steps have it among their `names`."""
+    remaining = {scope for line in current for scope in scopes(line)}
+    missing = [line for line in released - current if not line.startswith(REQUIRED)]
+    removed = [f"removed: {line}" for line in missing if not is_announced(line, remaining, names)]
     demands = [line for line in current - released if line.startswith(REQUIRED)]
     return sorted(removed + [f"newly {line}" for line in demands if " ".join(["route", *line.split()[1:3]]) in released])

@@ -8,10 +8,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 SRS = os.environ.get("SRS_BIN") or "srs"
-
-
-def is_set(name: str) -> bool:
-    return os.environ.get(name) == "1"
+RUNS_ALL = os.environ.get("KEYSTONE_ALL") == "1"
+IS_STRICT = os.environ.get("KEYSTONE_TEST_STRICT") == "1"
 
 
 def has_srs() -> bool:

@@ -1,4 +1,4 @@
-//! The webhook requests in the OpenAPI document. SQL builds the payloads; `tests/api/clients.py` checks real ones against these schemas.
+//! The webhook requests in the OpenAPI document. SQL builds the payloads; `tests/api/` checks real ones against these schemas.
 
 use proto::api::EventType;
 use serde_json::{Map, Value, json};
