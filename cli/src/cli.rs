@@ -295,15 +295,12 @@ pub struct AddNode {
     /// Address for RTMP.
     #[arg(long, value_name = "HOST:PORT")]
     pub rtmp: Option<String>,
-    /// Address for SRT. Only the deprecated relay and edges of 0.1.0 use it.
+    /// Address for SRT. Edges do not use it.
     #[arg(long, value_name = "HOST:PORT")]
     pub srt: Option<String>,
     /// Address for WebRTC.
     #[arg(long, value_name = "HOST:PORT")]
     pub rtc: Option<String>,
-    /// The SRT port requires a passphrase. Deprecated: set `EDGE_SRT_PASSPHRASE` on the edges.
-    #[arg(long, requires = "srt")]
-    pub srt_encrypted: bool,
     /// Numeric address to which the node sends hooks and heartbeats [default: control-api's own].
     #[arg(long, value_name = "IP:PORT")]
     pub hooks_to: Option<String>,

@@ -3,6 +3,7 @@
 mod mail;
 mod oidc;
 mod site;
+mod srt;
 
 use crate::{domain::account::Email, mail::Mailer};
 use kit::{
@@ -15,7 +16,7 @@ use kit::{
 use proto::{NodeId, api::Quotas, internal::RECONNECT_WINDOW_DEFAULT};
 use secrecy::{ExposeSecret as _, SecretString};
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     net::{Ipv4Addr, SocketAddr},
     num::{NonZeroU32, NonZeroUsize},
     time::Duration,
@@ -76,8 +77,8 @@ pub struct Config {
     pub workers: NonZeroUsize,
     /// Nodes that are enrolled from the start. `NODES_BOOTSTRAP` (`id:secret[,…]`), default none.
     pub nodes: BTreeMap<NodeId, SecretString>,
-    /// The bootstrap nodes whose SRT port has a passphrase when they are enrolled. `NODES_SRT_ENCRYPTED` (`id[,…]`), default none.
-    pub nodes_srt_encrypted: BTreeSet<NodeId>,
+    /// Whether `EDGE_SRT_REQUIRE_ENCRYPTION` is set, which a database with encrypted media nodes needs to be migrated.
+    pub is_srt_encryption_decided: bool,
     /// The allowed networks for nodes enrolled without addresses. `NODES_CIDR` (CIDR list), default loopback and private networks.
     pub nodes_cidr: Networks,
     /// Private networks that administrators' webhooks may be sent to. `WEBHOOK_NETWORKS` (CIDR list), default none.
@@ -169,7 +170,7 @@ impl Config {
             advertise: env.read("CONTROL_ADVERTISE_URL", |raw| url(raw, &["http", "https"])),
             workers: env.read("CONTROL_WORKERS", positive).unwrap_or(cores),
             nodes: env.read("NODES_BOOTSTRAP", nodes).unwrap_or_default(),
-            nodes_srt_encrypted: env.list("NODES_SRT_ENCRYPTED").into_iter().collect(),
+            is_srt_encryption_decided: srt::is_encryption_decided(&mut env),
             nodes_cidr: env.or("NODES_CIDR", Networks::private()),
             webhook_networks_for_users: env.or("WEBHOOK_NETWORKS_FOR_USERS", Networks::default()),
             webhook_networks: env.or("WEBHOOK_NETWORKS", Networks::default()),
@@ -419,7 +420,6 @@ mod tests {
             ("EDGE_BASE_URL", "https://h/rtc"),
             ("RTMP_BASE_URL", "http://h"),
             ("NODES_BOOTSTRAP", "n1:short"),
-            ("NODES_SRT_ENCRYPTED", "n.1"),
             ("NODES_CIDR", "everywhere"),
             ("WEBHOOK_NETWORKS", "everywhere"),
             ("ALLOW_UNKNOWN_SRS", "perhaps"),
@@ -429,8 +429,16 @@ mod tests {
             ("PUBLIC_API_PATH", "a b"),
         ])
         .unwrap_err();
-        assert_eq!(error.lines().len(), 14, "{error}");
+        assert_eq!(error.lines().len(), 13, "{error}");
         assert!(!error.to_string().contains("hunter") && !error.to_string().contains("n1:short"), "{error}");
+    }
+
+    #[test]
+    fn the_list_of_encrypted_nodes_is_refused_without_its_replacement() {
+        let removed = ("NODES_SRT_ENCRYPTED", "n1");
+        let error = read(&[&GOOD[..], &[removed]].concat()).unwrap_err();
+        assert!(error.to_string().contains("EDGE_SRT_REQUIRE_ENCRYPTION=true"), "{error}");
+        read(&[&GOOD[..], &[removed, ("EDGE_SRT_REQUIRE_ENCRYPTION", "true")]].concat()).unwrap();
     }
 
     #[test]

@@ -152,9 +152,7 @@ impl Nodes {
     /// A node's addresses, from its enrolment or else its heartbeat.
     pub fn addresses(&self, node: &NodeId) -> Option<NodeAddresses> {
         let enrolled = self.enrolment(node)?;
-        let at =
-            enrolled.at.clone().or_else(|| self.last.read().get(node).and_then(heartbeat_validation::addresses))?;
-        Some(NodeAddresses { srt_encrypted: enrolled.srt_encrypted, ..at })
+        enrolled.at.clone().or_else(|| self.last.read().get(node).and_then(heartbeat_validation::addresses))
     }
 
     pub fn api(&self, node: &NodeId) -> Option<String> {

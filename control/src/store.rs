@@ -2,6 +2,7 @@
 
 pub mod cache;
 pub mod copies;
+pub mod encrypted_nodes;
 pub mod migrate;
 pub mod pg;
 pub mod queue;

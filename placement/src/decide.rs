@@ -26,13 +26,11 @@ pub struct Policy<'a> {
     pub region: Option<&'a str>,
     /// Nodes that have just failed and are not to be tried again.
     pub exclude: &'a [NodeId],
-    /// Nodes that cannot take what is to be published, whatever room they have.
-    pub unfit: &'a [NodeId],
 }
 
 impl Default for Policy<'_> {
     fn default() -> Self {
-        Self { bound_percent: BOUND_PERCENT, zone: None, region: None, exclude: &[], unfit: &[] }
+        Self { bound_percent: BOUND_PERCENT, zone: None, region: None, exclude: &[] }
     }
 }
 
@@ -41,8 +39,6 @@ pub enum Reason {
     /// It takes no new streams in this state.
     State(MemberState),
     Excluded,
-    /// It cannot take what is to be published.
-    Unfit,
     /// It has reached a limit.
     Full {
         resource: Resource,
@@ -64,7 +60,6 @@ impl fmt::Display for Reason {
         match self {
             Self::State(state) => write!(f, "is {}", state.as_str()),
             Self::Excluded => f.write_str("was already tried"),
-            Self::Unfit => f.write_str("has no SRT port for this publisher: the encryption settings do not match"),
             Self::Full { resource, used, limit } => write!(f, "is full: {used} of {limit} {}", resource.as_str()),
             Self::OtherZone => f.write_str("is in another zone"),
             Self::OtherRegion => f.write_str("is in another region"),
@@ -89,13 +84,10 @@ pub enum Refusal {
     /// No node is up.
     #[error("no media node is up")]
     NoneUp,
-    /// Of the nodes that are up, at least one is full, and the rest are excluded or unfit.
+    /// Of the nodes that are up, at least one is full, and the rest are excluded.
     #[error("all available media nodes are full")]
     AllFull,
-    /// Nodes are up, and none can take what is to be published.
-    #[error("no available media node supports this publisher")]
-    AllUnfit,
-    /// Of the nodes that are up, at least one was already tried, and the rest are unfit.
+    /// All nodes that are up were already tried.
     #[error("all available media nodes were already tried")]
     AllTried,
 }
@@ -144,7 +136,7 @@ struct View<'a> {
     among: Option<Among>,
 }
 
-/// The first tier that has an open node: one that is not excluded, unfit or full.
+/// The first tier that has an open node: one that is not excluded or full.
 struct Among {
     tier: fn(&Member, &Policy<'_>) -> bool,
     /// The total [`Load::units`] of its open nodes, plus one for the new stream.
@@ -208,7 +200,7 @@ impl<'a> View<'a> {
 /// Chooses the node for a stream, and says why.
 ///
 /// It takes the first node in the ring's order that stays within its bound, among those that are up, in the preferred
-/// zone, and not excluded, unfit or full. If there are none, it tries the region's other zones, then other regions,
+/// zone, and not excluded or full. If there are none, it tries the region's other zones, then other regions,
 /// then the suspect nodes.
 ///
 /// `loads` has the claimed streams, the clients and the bandwidth of each node. A missing node counts as idle.
@@ -263,13 +255,10 @@ fn in_zone(member: &Member, policy: &Policy<'_>) -> bool {
     policy.zone.is_none_or(|zone| member.zone.as_ref() == Some(zone))
 }
 
-/// Why a node cannot take the stream, whatever its state: it is excluded, unfit or full.
+/// Why a node cannot take the stream, whatever its state: it is excluded or full.
 fn closed(member: &Member, load: &Load, policy: &Policy<'_>) -> Option<Reason> {
     if policy.exclude.contains(&member.id) {
         return Some(Reason::Excluded);
-    }
-    if policy.unfit.contains(&member.id) {
-        return Some(Reason::Unfit);
     }
     load.exhausts(&member.limits).map(|(resource, used, limit)| Reason::Full { resource, used, limit })
 }
@@ -297,7 +286,6 @@ fn refusal(passed_over: &[PassedOver]) -> Refusal {
         () if passed_over.is_empty() => Refusal::NoNodes,
         () if any(|reason| matches!(reason, Reason::Full { .. })) => Refusal::AllFull,
         () if any(|reason| matches!(reason, Reason::Excluded)) => Refusal::AllTried,
-        () if any(|reason| matches!(reason, Reason::Unfit)) => Refusal::AllUnfit,
         () => Refusal::NoneUp,
     }
 }

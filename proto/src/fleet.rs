@@ -178,7 +178,7 @@ pub struct EdgeInfo {
     /// Whether it packages HLS itself. Edges of 0.1 serve the playlists of SRS.
     #[serde(default)]
     pub packages_hls: bool,
-    /// Whether it has `EDGE_SRT_PASSPHRASE`. Without it, clients of nodes with their own passphrase are relayed.
+    /// Whether it has `EDGE_SRT_PASSPHRASE`.
     #[serde(default)]
     pub has_srt_passphrase: bool,
     /// Absent if it does not transcode.

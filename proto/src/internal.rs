@@ -26,7 +26,6 @@ use crate::{
     api::OutputState,
     fleet::Placement,
     ids::{EdgeId, IdError, NodeId, ServiceId, SessionId, StreamId},
-    node::SrtPort,
     secret::{ClusterSecret, Keyring, Purpose, mac, same},
     session::{EndReason, Protocol},
     traffic::Sample,
@@ -71,9 +70,6 @@ pub struct ReserveRequest {
     /// The publisher's previous session, identified by its URL. If that holds the stream, it is replaced at once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replaces: Option<SessionId>,
-    /// For an SRT caller: the kind of port its node must have.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub srt: Option<SrtPort>,
 }
 
 /// A node an edge is ready to use.

@@ -84,7 +84,6 @@ impl ClusterArgs {
             embedded_web_ui: None,
             rate_limits: defaults.rate_limits,
             durable: defaults.durable,
-            srt_passphrase: None,
             nodes_convert: false,
             public: None,
             https: false,

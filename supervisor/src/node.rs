@@ -33,8 +33,6 @@ pub struct Node {
     pub ports: Ports,
     /// Its secret, a path segment of its hooks.
     pub secret: String,
-    /// SRT callers must encrypt with this. Without it edges relay nobody, so the SRT port stays closed.
-    pub srt_passphrase: Option<String>,
     /// See [`Options::nodes_convert`](crate::plan::Options::nodes_convert).
     pub converts: bool,
     /// The loopback port that receives its hooks and heartbeats.
@@ -79,14 +77,12 @@ impl Node {
         let p = self.ports;
         let k = self.index;
         format!(
-            "{}?id={}&rtmp={}&http={}&rtc={}&srt={}{}",
+            "{}?id={}&rtmp={}&http={}&rtc={}",
             self.api_url(),
             self.id(),
             p.node_rtmp(k),
             p.node_http(k),
             p.node_rtc(k),
-            p.node_srt(k),
-            if self.srt_passphrase.is_some() { "&srt_encrypted=1" } else { "" }
         )
     }
 
@@ -104,10 +100,7 @@ impl Node {
     fn srs_conf(&self, version: &str) -> Result<String, TemplateError> {
         let p = self.ports;
         let k = self.index;
-        let has_srt = self.srt_passphrase.is_some();
-        // SRS rejects a directive without a value, so the whole line is optional.
-        let encryption = if has_srt { "passphrase {$SRT_PASSPHRASE}; pbkeylen 16;" } else { "" };
-        let mut template = TEMPLATE.replace("# srt-encryption", encryption);
+        let mut template = TEMPLATE.to_owned();
         if self.converts {
             template = SETTINGS_OF_0_2.iter().fold(template, |text, (new, old)| text.replace(new, old));
         }
@@ -120,11 +113,7 @@ impl Node {
                 ("HTTP_PORT", p.node_http(k).to_string()),
                 ("UDP_HOST", if binds_udp_address(version) { "127.0.0.1:" } else { "" }.to_owned()),
                 ("RTC_PORT", p.node_rtc(k).to_string()),
-                ("SRT_PORT", p.node_srt(k).to_string()),
-                ("SRT_ENABLED", if has_srt { "on" } else { "off" }.to_owned()),
-                ("SRT_ANNOUNCED", if has_srt { p.node_srt(k).to_string() } else { "off".to_owned() }),
                 ("METRICS_PORT", p.node_metrics(k).to_string()),
-                ("SRT_PASSPHRASE", self.srt_passphrase.clone().unwrap_or_default()),
                 // Only edges connect to it, and they put their own address into SDP answers.
                 ("CANDIDATE", Ipv4Addr::LOCALHOST.to_string()),
                 ("HOOK_URL", self.hook_url()),
@@ -178,14 +167,7 @@ mod tests {
     const SHIPPED: &str = "7.0.221";
 
     fn node(index: u16) -> Node {
-        Node {
-            index,
-            ports: Ports::new(0).unwrap(),
-            secret: "s3cret".into(),
-            srt_passphrase: None,
-            converts: false,
-            hooks: 8881,
-        }
+        Node { index, ports: Ports::new(0).unwrap(), secret: "s3cret".into(), converts: false, hooks: 8881 }
     }
 
     #[test]
@@ -206,16 +188,14 @@ mod tests {
             text.contains("server_id               node-1;")
                 && text.contains("listen                  127.0.0.1:19351;")
         );
-        assert!(!text.contains("{$") && !text.contains("passphrase"));
+        assert!(!text.contains("{$"));
     }
 
     #[test]
     fn udp_ports_are_on_loopback_where_srs_accepts_an_address() {
         for (version, host) in [(SHIPPED, "127.0.0.1:"), ("10.0.1", "127.0.0.1:"), ("7.0.66", ""), ("5.0.213", "")] {
             let text = node(0).srs_conf(version).unwrap();
-            for port in [18000, 20080] {
-                assert!(text.contains(&format!("listen              {host}{port};")), "{version}: {text}");
-            }
+            assert!(text.contains(&format!("listen              {host}18000;")), "{version}: {text}");
         }
     }
 
@@ -231,7 +211,6 @@ mod tests {
     fn device_id_carries_address_and_ports() {
         let text = node(0).srs_conf(SHIPPED).unwrap();
         assert!(text.contains(" node-0@127.0.0.1,api=19850,http=18080,rtmp=19350,srt=off,rtc=18000;"), "{text}");
-        assert!(text.contains("srt_server {\n    enabled             off;"), "{text}");
     }
 
     #[test]
@@ -249,17 +228,8 @@ mod tests {
     }
 
     #[test]
-    fn the_passphrase_is_set_on_the_srt_server() {
-        let text = Node { srt_passphrase: Some("ten-letters-and-more".into()), ..node(0) }.srs_conf(SHIPPED).unwrap();
-        let (_, server) = text.split_once("srt_server {").unwrap();
-        let (server, _) = server.split_once('}').unwrap();
-        assert!(server.contains("passphrase ten-letters-and-more; pbkeylen 16;"), "{server}");
-        assert!(server.contains("enabled             on;") && text.contains(",srt=20080,"), "{text}");
-    }
-
-    #[test]
     fn an_upstream_lists_all_its_ports() {
-        assert_eq!(node(0).upstream(), "http://127.0.0.1:19850?id=node-0&rtmp=19350&http=18080&rtc=18000&srt=20080");
+        assert_eq!(node(0).upstream(), "http://127.0.0.1:19850?id=node-0&rtmp=19350&http=18080&rtc=18000");
     }
 
     #[test]

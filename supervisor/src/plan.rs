@@ -64,8 +64,6 @@ pub struct Options {
     pub rate_limits: bool,
     /// Whether PostgreSQL syncs to disk. Tests turn it off, which saves seconds at each start and stop.
     pub durable: bool,
-    /// The SRT passphrase of the media nodes. Without one, their SRT ports stay closed.
-    pub srt_passphrase: Option<String>,
     /// Whether SRS converts RTMP to WebRTC and packages HLS, as with the `srs.conf` of 0.2. Edges before 0.3 need that.
     pub nodes_convert: bool,
     /// How other machines reach it (`keystone up --public`).
@@ -90,7 +88,6 @@ impl Options {
             scope: Scope::All,
             rate_limits: true,
             durable: true,
-            srt_passphrase: None,
             nodes_convert: false,
             public: None,
             https: false,
@@ -246,7 +243,6 @@ impl Plan {
             index,
             ports,
             secret: secrets.nodes[&node::id(index)].clone(),
-            srt_passphrase: options.srt_passphrase.clone(),
             converts: options.nodes_convert,
             hooks: match options.scope {
                 // Outlives any one process that takes hooks.

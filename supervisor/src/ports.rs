@@ -211,11 +211,6 @@ impl Ports {
         18000 + self.shift + k
     }
 
-    /// SRT of node `k`, UDP.
-    pub fn node_srt(self, k: u16) -> u16 {
-        20080 + self.shift + k
-    }
-
     /// Metrics of node `k`, where it is SRS (the built-in one has them beside its API).
     pub fn node_metrics(self, k: u16) -> u16 {
         19950 + self.shift + k
@@ -262,7 +257,6 @@ impl Ports {
             all.push(tcp(self.node_http(k), format!("node-{k} HTTP")));
             all.push(tcp(self.node_metrics(k), format!("node-{k} metrics")));
             all.push(udp(self.node_rtc(k), format!("node-{k} WebRTC")));
-            all.push(udp(self.node_srt(k), format!("node-{k} SRT")));
         }
         all
     }
@@ -360,7 +354,7 @@ mod tests {
         );
         assert_eq!((p.edge_rtmp(1), p.edge_srt(1), p.edge_rtc(1)), (1936, 10081, 8001));
         assert_eq!((p.node_rtmp(1), p.node_api(1), p.node_http(1)), (19351, 19851, 18081));
-        assert_eq!((p.node_rtc(1), p.node_srt(1), p.postgres(), p.redis()), (18001, 20081, 54320, 63790));
+        assert_eq!((p.node_rtc(1), p.postgres(), p.redis()), (18001, 54320, 63790));
     }
 
     #[test]

@@ -127,7 +127,6 @@ fn nodes(plan: &Plan, rows: &mut Vec<(String, String)>) {
         let mut ports = vec![format!("rtmp {}", p.node_rtmp(k)), format!("webrtc {}", p.node_rtc(k))];
         if matches!(plan.media, MediaChoice::Srs { .. }) {
             ports.push(format!("http {}", p.node_http(k)));
-            ports.extend(node.srt_passphrase.as_ref().map(|_| format!("srt {}", p.node_srt(k))));
         }
         rows.push((format!("  {}", node.id()), format!("{}   {}", node.api_url(), ports.join(", "))));
     }

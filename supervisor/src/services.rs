@@ -77,14 +77,12 @@ pub fn control(plan: &Plan, origin: &str) -> Vec<Var> {
         Some(public) => public.base(scheme, port),
         None => format!("{scheme}://{}", SocketAddr::new(plan.options.host, port)),
     };
-    let encrypted = nodes.iter().filter(|node| node.srt_passphrase.is_some()).map(Node::id);
     let bootstrap = nodes.iter().map(|node| format!("{}:{}", node.id(), node.secret));
     let mut vars = both(plan);
     vars.extend([
         ("DATABASE_URL", plan.postgres.url(DATABASE)),
         ("JWT_SECRET", plan.secrets.jwt.clone()),
         ("NODES_BOOTSTRAP", bootstrap.collect::<Vec<_>>().join(",")),
-        ("NODES_SRT_ENCRYPTED", encrypted.collect::<Vec<_>>().join(",")),
         base_url(plan, origin),
         ("CONTROL_API_CORS_ORIGINS", if public.is_some() { origin } else { VITE_ORIGINS }.to_owned()),
     ]);

@@ -19,7 +19,7 @@ const NEEDS_LOOPBACK: [&str; 2] = ["EDGE_HOOKS_FROM", "NODES_CIDR"];
 /// Prefixes of the settings that select and unlock PostgreSQL and Redis. `JWT_SECRET` encrypts keys in PostgreSQL.
 const STORES: [&str; 3] = ["DATABASE_URL", "JWT_SECRET", "REDIS_"];
 /// Settings that follow from the command line's ports and numbers of processes.
-const LAYOUT: [&str; 12] = [
+const LAYOUT: [&str; 11] = [
     "CONTROL_ADVERTISE_URL",
     "CONTROL_API_URL",
     "CONTROL_LISTEN",
@@ -29,7 +29,6 @@ const LAYOUT: [&str; 12] = [
     "EDGE_RTMP_LISTEN",
     "EDGE_SRT_LISTEN",
     "NODES_BOOTSTRAP",
-    "NODES_SRT_ENCRYPTED",
     "PUBLIC_API_PATH",
     "SRS_UPSTREAM",
 ];

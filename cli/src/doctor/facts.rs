@@ -123,8 +123,6 @@ pub struct Node {
     pub cordoned: bool,
     /// The addresses at which clients can reach it directly, as the operator gave them.
     pub addresses: Vec<String>,
-    /// Its SRT port has a passphrase.
-    pub srt_encrypted: bool,
 }
 
 impl Node {

@@ -154,7 +154,6 @@ fn node(item: &Value, now: i64) -> Node {
         failed: failed.map(|check| (text(field!(check.check)), text(field!(check.why)))).collect(),
         cordoned: field!(item.cordoned).is(true),
         addresses: field!(item.public).items().map(text).collect(),
-        srt_encrypted: field!(item.at?.srt_encrypted).is(true),
     }
 }
 

@@ -14,7 +14,7 @@ use super::facts::{Facts, ProbeResult};
 use crate::operator::client::{UNKNOWN_ISSUER_REMEDY, is_unknown_issuer};
 
 /// Newest migration of control-api; a test compares it with `control/migrations/`.
-pub const MIGRATION: i32 = 69;
+pub const MIGRATION: i32 = 70;
 const NO_SETTINGS: &str = "needs the services' settings: run on a server with --env-file";
 /// Warn this many days before a certificate expires.
 const CERTIFICATE_DAYS: i64 = 14;

@@ -182,7 +182,6 @@ fn body_of(add: &AddNode) -> Value {
         ("rtmp", json!(add.rtmp)),
         ("srt", json!(add.srt)),
         ("rtc", json!(add.rtc)),
-        ("srt_encrypted", json!(add.srt_encrypted.then_some(true))),
     ]);
     Value::Object(given(&[
         ("id", json!(add.node)),

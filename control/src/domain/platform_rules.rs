@@ -8,21 +8,21 @@ pub fn warnings(output: &Output, health: &StreamHealth) -> Vec<HealthWarning> {
     if output.state == OutputState::Off || !output.url.starts_with("rtmp") {
         return Vec::new();
     }
-    let reports = |codes: [&str; 2]| health.warnings.iter().any(|warning| codes.contains(&warning.code.as_str()));
+    let reports = |code: &str| health.warnings.iter().any(|warning| warning.code == code);
     // Stream health describes the encoder's tracks, which a conversion replaces.
     let (converts_video, converts_audio) =
         health.transcoding.as_ref().map_or((false, false), |it| (it.video, it.audio));
     let audio = health.audio.as_ref().filter(|audio| !converts_audio && audio.codec != "Opus");
     let rules = [
         (
-            reports(["no_video", "no_playable_video"]),
+            reports("no_video"),
             "no_video",
             Severity::Warning,
             "The stream has no video, which platforms such as YouTube require.",
             "Send H.264 video, even if it is a still image.",
         ),
         (
-            !converts_video && reports(["long_keyframe_interval", "no_keyframes"]),
+            !converts_video && (reports("long_keyframe_interval") || reports("no_keyframes")),
             "long_keyframe_interval",
             Severity::Warning,
             "Keyframes are more than 4 s apart, so platforms such as YouTube may buffer.",
@@ -43,7 +43,7 @@ pub fn warnings(output: &Output, health: &StreamHealth) -> Vec<HealthWarning> {
             "Set the encoder to 44.1 or 48 kHz.",
         ),
         (
-            reports(["no_audio", "no_playable_audio"]),
+            reports("no_audio"),
             "silent_audio",
             Severity::Info,
             "The stream has no audio, so the platform gets silence.",

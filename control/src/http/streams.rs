@@ -47,7 +47,7 @@ use proto::{
         CreateStream, CreateToken, Ingest, NewStream, Page, Playback, RotateKey, RotatedKey, Route, Stream,
         UpdateStream,
     },
-    session::{Protocol, Role},
+    session::Role,
     stream::Visibility,
 };
 use serde::Deserialize;
@@ -288,19 +288,11 @@ pub async fn route(
     let placement = present.live.map(|held| held.placement());
     let home = placement.as_ref().map(|placement| placement.node.clone());
     let publisher_edge = placement.as_ref().and_then(|placement| placement.edge.clone());
-    let over_srt = placement.as_ref().is_some_and(|placement| placement.protocol == Protocol::Srt);
     let mut answer = placed(stream, placement, clock::unix_ms());
     if !explain {
         return Ok(web::Json(answer));
     }
-    // Only a relayed SRT publisher needs a port at its node, and that port is encrypted.
-    let ports = claims.nodes().map_err(ApiError::internal)?;
-    let port = match (&home, &ports.srt) {
-        (Some(home), Some(srt)) if over_srt => srt.get(home).copied(),
-        _ => None,
-    };
-    let port = port.filter(|port| *port == proto::node::SrtPort::Encrypted);
-    let mut decided = claims.decide(&answer.stream, port, None).await?;
+    let mut decided = claims.decide(&answer.stream, None).await?;
     if let Some(home) = &home {
         without(&mut decided.loads, home);
     }
@@ -313,7 +305,6 @@ pub async fn route(
         membership: &fleet.membership(),
         loads: &decided.loads,
         received_ms: &received.filter_map(|(node, info)| Some((node, info?.seen_at_ms))).collect(),
-        srt: port,
         edge: edges.iter().find(|edge| Some(&edge.id) == publisher_edge.as_ref()),
         now_ms: clock::unix_ms(),
     };

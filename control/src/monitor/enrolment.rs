@@ -29,10 +29,7 @@ use std::sync::Arc;
 /// The nodes in `NODES_BOOTSTRAP`, which apply until PostgreSQL has been read.
 pub fn bootstrap(config: &Config) -> Vec<Enrolment> {
     let now = crate::clock::now();
-    let enrolment = |(id, secret): (&NodeId, &SecretString)| Enrolment {
-        srt_encrypted: config.nodes_srt_encrypted.contains(id),
-        ..Enrolment::bare(id.clone(), secret.expose_secret(), now)
-    };
+    let enrolment = |(id, secret): (&NodeId, &SecretString)| Enrolment::bare(id.clone(), secret.expose_secret(), now);
     config.nodes.iter().map(enrolment).collect()
 }
 
@@ -69,8 +66,7 @@ impl Enrolments {
         let transaction = self.ports.pg.begin().await?;
         for (id, secret) in &self.config.nodes {
             let hash = sha256_hex(secret.expose_secret().as_bytes());
-            let encrypted = self.config.nodes_srt_encrypted.contains(id);
-            let action = match store::bootstrap(&transaction, id, &hash, encrypted, SECRET_OVERLAP).await? {
+            let action = match store::bootstrap(&transaction, id, &hash, SECRET_OVERLAP).await? {
                 None => continue,
                 Some(true) => "node.enrol",
                 Some(false) => "node.rotate_secret",

@@ -70,6 +70,7 @@ const MIGRATIONS: &[(&str, &str)] = &[
     ("V67__self_registered", include_str!("../../migrations/0067_self_registered.sql")),
     ("V68__open_views", include_str!("../../migrations/0068_open_views.sql")),
     ("V69__deleted_recordings", include_str!("../../migrations/0069_deleted_recordings.sql")),
+    ("V70__drop_srt_encrypted", include_str!("../../migrations/0070_drop_srt_encrypted.sql")),
 ];
 
 /// The advisory lock for migrations. The number is arbitrary, but must be unique in this database.

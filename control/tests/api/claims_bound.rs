@@ -116,7 +116,6 @@ fn ask(stream: &StreamId) -> ReserveRequest {
         takeover: false,
         backup: false,
         replaces: None,
-        srt: None,
     }
 }
 

@@ -30,6 +30,7 @@ mod documents;
 mod drills;
 mod edge;
 mod edge_sessions;
+mod encrypted_nodes;
 mod events;
 mod gossip;
 mod health;

@@ -20,21 +20,12 @@ use std::{cmp::Reverse, time::Duration};
 /// How long a warning outlasts its fault.
 const FAULT_WINDOW: Duration = Duration::from_secs(60);
 
-/// Where a stream was inspected.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Vantage {
-    /// As the encoder sent it.
-    Ingest,
-    /// As the media node returned it, without the tracks whose codecs it does not support.
-    Node,
-}
-
 /// The stream's health and what players can expect. `None` until enough media has arrived.
-pub fn assess(inspector: &Inspector, now: Duration, vantage: Vantage) -> Option<(StreamHealth, LiveMedia)> {
+pub fn assess(inspector: &Inspector, now: Duration) -> Option<(StreamHealth, LiveMedia)> {
     if !inspector.is_ready(now) || transcoding::is_undecided(inspector, now) {
         return None;
     }
-    let mut warnings = track_warnings(inspector, now, vantage);
+    let mut warnings = track_warnings(inspector, now);
     let transcoding = transcoding::describe(&inspector.conversions);
     if let Some(found) = &transcoding
         && let Some(problem) = found.problem
@@ -63,9 +54,9 @@ pub fn assess(inspector: &Inspector, now: Duration, vantage: Vantage) -> Option<
 }
 
 /// The warnings about tracks that are missing, unsuitable or stopped.
-fn track_warnings(inspector: &Inspector, now: Duration, vantage: Vantage) -> Vec<HealthWarning> {
-    let mut warnings = video_warnings(inspector, vantage);
-    let audio = audio_warning(inspector, vantage);
+fn track_warnings(inspector: &Inspector, now: Duration) -> Vec<HealthWarning> {
+    let mut warnings = video_warnings(inspector);
+    let audio = audio_warning(inspector);
     let is_error = |warning: &HealthWarning| warning.severity == Severity::Error;
     let explained = PerTrack { video: warnings.iter().any(is_error), audio: audio.iter().any(is_error) };
     for track in TrackKind::ALL {
@@ -184,9 +175,9 @@ fn unusual_format(inspector: &Inspector) -> Option<&'static str> {
     inspector.video_config?.unusual_format()
 }
 
-fn video_warnings(inspector: &Inspector, vantage: Vantage) -> Vec<HealthWarning> {
+fn video_warnings(inspector: &Inspector) -> Vec<HealthWarning> {
     let Some(track) = &inspector.video else {
-        return vec![missing_video_warning(inspector, vantage)];
+        return vec![missing_video_warning(inspector)];
     };
     if is_converted(inspector, TrackKind::Video) {
         let message =
@@ -224,19 +215,9 @@ fn video_warnings(inspector: &Inspector, vantage: Vantage) -> Vec<HealthWarning>
     warnings
 }
 
-fn missing_video_warning(inspector: &Inspector, vantage: Vantage) -> HealthWarning {
-    let severity = match vantage {
-        _ if inspector.audio.is_none() => Severity::Error,
-        Vantage::Ingest => Severity::Info,
-        Vantage::Node => Severity::Warning,
-    };
-    match vantage {
-        Vantage::Ingest => Code::NoVideo.warning(severity, "The encoder sends no video."),
-        Vantage::Node => {
-            let message = "The stream has no playable video: the encoder sends none, or a codec other than H.264.";
-            Code::NoPlayableVideo.warning(severity, message)
-        }
-    }
+fn missing_video_warning(inspector: &Inspector) -> HealthWarning {
+    let severity = if inspector.audio.is_none() { Severity::Error } else { Severity::Info };
+    Code::NoVideo.warning(severity, "The encoder sends no video.")
 }
 
 /// The sentence to append if the video does not suit WebRTC. It is empty if WebRTC viewers get a copy.
@@ -273,22 +254,18 @@ fn keyframe_warning(inspector: &Inspector) -> Option<HealthWarning> {
     Some(warning)
 }
 
-fn audio_warning(inspector: &Inspector, vantage: Vantage) -> Option<HealthWarning> {
-    Some(match (&inspector.audio, vantage) {
-        (Some(track), _) if inspector.is_playable(track) => return None,
-        (Some(track), _) if is_converted(inspector, TrackKind::Audio) => {
+fn audio_warning(inspector: &Inspector) -> Option<HealthWarning> {
+    Some(match &inspector.audio {
+        Some(track) if inspector.is_playable(track) => return None,
+        Some(track) if is_converted(inspector, TrackKind::Audio) => {
             let message = format!("The audio is {}. It is converted to stereo AAC.", track.codec.name());
             Code::UnsupportedAudioCodec.warning(Severity::Warning, message)
         }
-        (Some(track), _) => {
+        Some(track) => {
             let message = format!("The audio is {}, which the player does not support.", track.codec.name());
             Code::UnsupportedAudioCodec.warning(Severity::Error, message)
         }
-        (None, Vantage::Ingest) => Code::NoAudio.warning(Severity::Info, "The encoder sends no audio."),
-        (None, Vantage::Node) => Code::NoPlayableAudio.warning(
-            Severity::Warning,
-            "The stream has no playable audio: the encoder sends none, or a codec other than AAC.",
-        ),
+        None => Code::NoAudio.warning(Severity::Info, "The encoder sends no audio."),
     })
 }
 

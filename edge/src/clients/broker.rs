@@ -6,6 +6,7 @@
 mod grant;
 mod place;
 
+pub use crate::pipeline::upstream::{Target, Transport};
 pub use grant::Grant;
 
 pub(crate) use grant::{Permit, TokenUse};
@@ -27,7 +28,6 @@ use proto::{
     SessionId, StreamId,
     api::Rendition,
     internal::{EdgeSession, EndedSession},
-    node::SrtPort,
     session::{EndReason, Protocol, Role},
 };
 use std::{net::IpAddr, sync::Arc, time::Duration};
@@ -49,8 +49,6 @@ pub struct SessionRequest {
     pub defer: bool,
     /// The previous session of the same publisher or viewer, which this one replaces.
     pub replaces: Option<SessionId>,
-    /// The kind of SRT port that the node of a relayed publisher must have.
-    pub srt: Option<SrtPort>,
     /// `rendition=`: a WHEP viewer gets this one instead of adapting.
     pub rendition: Option<Rendition>,
     /// `audio=`: the track that a viewer hears.
@@ -85,7 +83,6 @@ impl SessionRequest {
             backup: false,
             defer: false,
             replaces: None,
-            srt: None,
             rendition: None,
             audio: AudioChoice::MAIN,
             original: false,
@@ -204,7 +201,7 @@ impl Broker {
                 self.cluster.clean_up(async move { admission.vacate([seat]).await });
             }
         } else if session.ended.is_cancelled() {
-            let failover_failed = !session.is_relayed() && replica.end_of(id) == Some(EndReason::NodeLost);
+            let failover_failed = replica.end_of(id) == Some(EndReason::NodeLost);
             metrics.nodes.sessions_lost.inc_by(failover_failed.into());
         } else if *protocol == Protocol::Webrtc && drain.over.is_cancelled() {
             // The actors are about to stop, so control-api ends the session at the node.

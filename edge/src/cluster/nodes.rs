@@ -26,7 +26,7 @@ use proto::{
     event::Event,
     fleet::Placement,
     internal::{PROPOSED_NODES_MAX, ProposedNode, Reservation},
-    node::{Membership, ProbeOutcome, SrtPort},
+    node::{Membership, ProbeOutcome},
 };
 use std::{
     collections::BTreeMap,
@@ -119,14 +119,9 @@ impl Nodes {
         }
     }
 
-    /// Reachable nodes with capacity, in order of preference for a new publisher of `stream`. `srt` is the kind of port
-    /// it needs. A node's load is its number of known live streams.
-    pub fn proposed(
-        &self,
-        stream: &StreamId,
-        replica: &Replica,
-        srt: Option<SrtPort>,
-    ) -> Result<Vec<ProposedNode>, Refusal> {
+    /// Reachable nodes with capacity, in order of preference for a new publisher of `stream`.
+    /// A node's load is its number of known live streams.
+    pub fn proposed(&self, stream: &StreamId, replica: &Replica) -> Result<Vec<ProposedNode>, Refusal> {
         self.look(|table| {
             let ring = &table.ring;
             let loads: BTreeMap<_, _> = replica.placements(|all| {
@@ -136,7 +131,7 @@ impl Nodes {
             });
             let zone = self.zone.as_ref();
             let region = self.region.as_deref();
-            let policy = Policy { zone, region, unfit: &table.unfit(srt), ..Policy::default() };
+            let policy = Policy { zone, region, ..Policy::default() };
             let decision = decide(ring, &loads, stream.as_str().as_bytes(), &policy);
             if let Some(refusal) = decision.refusal {
                 return Err(refusal);

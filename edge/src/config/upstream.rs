@@ -1,4 +1,4 @@
-//! The grammar of `SRS_UPSTREAM`: `http://host:1985[?id=&rtmp=&http=&rtc=&srt=&srt_encrypted=&weight=&zone=&region=],…`.
+//! The grammar of `SRS_UPSTREAM`: `http://host:1985[?id=&rtmp=&http=&rtc=&srt=&weight=&zone=&region=],…`.
 
 use super::UPSTREAMS_MAX;
 use proto::{NodeId, node::parse_endpoint};
@@ -7,6 +7,9 @@ use url::Url;
 
 /// Largest weight of a node; the ring gives each unit its own points.
 const WEIGHT_MAX: u32 = 100;
+/// The parameter also kept unencrypted callers out, so it must not be dropped as a mere typing error.
+const SRT_ENCRYPTED_REMOVED: &str = "srt_encrypted no longer exists. If it was 1, set EDGE_SRT_PASSPHRASE to the node's passphrase \
+    and EDGE_SRT_REQUIRE_ENCRYPTION=true on every edge. Then remove the parameter";
 
 /// One media node as the operator named it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -20,8 +23,6 @@ pub struct Upstream {
     /// Its zone. An edge with the same `EDGE_ZONE` prefers it for new streams.
     pub zone: Option<String>,
     pub region: Option<String>,
-    /// `srt_encrypted=1`: its SRT port has a passphrase.
-    pub srt_encrypted: bool,
     /// Its other ports by name (`rtmp`, `http`, `rtc`, `srt`), `host:port` or `port`.
     pub endpoints: BTreeMap<&'static str, String>,
 }
@@ -77,28 +78,17 @@ fn parse(text: &str) -> Result<Upstream, String> {
     }
     let query = api.clone();
     api.set_query(None);
-    let mut node = Upstream {
-        api,
-        id: None,
-        weight: 1,
-        zone: None,
-        region: None,
-        srt_encrypted: false,
-        endpoints: BTreeMap::new(),
-    };
+    let mut node = Upstream { api, id: None, weight: 1, zone: None, region: None, endpoints: BTreeMap::new() };
     for (name, value) in query.query_pairs() {
         match &*name {
             "id" => node.id = Some(NodeId::parse(&value).map_err(|error| error.to_string())?),
             "weight" => node.weight = weight(&value).ok_or_else(|| format!("weight must be 1 to {WEIGHT_MAX}"))?,
             "zone" => node.zone = Some(value.into_owned()),
             "region" => node.region = Some(value.into_owned()),
-            "srt_encrypted" if matches!(&*value, "0" | "1") => node.srt_encrypted = value == "1",
+            "srt_encrypted" => return Err(SRT_ENCRYPTED_REMOVED.to_owned()),
             name => {
                 let Some(port) = ["rtmp", "http", "rtc", "srt"].into_iter().find(|port| *port == name) else {
-                    return Err(
-                        "parameters are id, rtmp, http, rtc, srt, srt_encrypted (0 or 1), weight, zone, region"
-                            .to_owned(),
-                    );
+                    return Err("parameters are id, rtmp, http, rtc, srt, weight, zone, region".to_owned());
                 };
                 node.endpoints.insert(port, value.into_owned());
             }
@@ -124,9 +114,6 @@ mod tests {
         assert_eq!((list[0].weight, list[1].weight), (3, 1));
         assert_eq!(list[0].endpoints.get("rtmp").map(String::as_str), Some("1935"));
         assert_eq!(list[1].id, None);
-        let list =
-            parse_list("http://10.0.0.5:1985?srt=10080&srt_encrypted=1,http://10.0.0.6:1985?srt_encrypted=0").unwrap();
-        assert!(list[0].srt_encrypted && !list[1].srt_encrypted);
     }
 
     #[test]
@@ -149,7 +136,7 @@ mod tests {
         }
         assert_eq!(bad("http://b:1985?weight=0"), "entry 2: weight must be 1 to 100");
         assert!(bad("http://b:1985?wieght=1").starts_with("entry 2: parameters are"));
-        assert!(bad("http://b:1985?srt_encrypted=yes").starts_with("entry 2: parameters are"));
+        assert!(bad("http://b:1985?srt_encrypted=1").contains("EDGE_SRT_REQUIRE_ENCRYPTION=true"));
         assert_eq!(bad("http://a:1985?id=x"), "entry 2 repeats an earlier one's id or address");
         assert!(bad("http://b:1985?id=a.b").starts_with("entry 2: "));
         let many = (0..65).map(|n| format!("http://h{n}:1985")).collect::<Vec<_>>().join(",");

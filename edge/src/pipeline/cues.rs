@@ -32,9 +32,6 @@ const LOOKUP_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Returns the cue's ID once it is in the stream. After an error, it never will be.
 pub(crate) async fn submit(cluster: &Arc<Cluster>, publisher: &Session, cue: Cue) -> Result<u64, ApiError> {
-    if publisher.is_relayed() {
-        return Err(ApiError::CuesUnsupported { reason: "its SRT connection is relayed to the media node" });
-    }
     let horizon = Horizon::new(cluster, &publisher.record.stream);
     let inbox = publisher.cues.get_or_init(|| Inbox::new(move || horizon.not_before_ms()));
     let mut response = inbox.push(cue).ok_or(ApiError::CueRateLimited { limit: POSTS_PER_SECOND })?;

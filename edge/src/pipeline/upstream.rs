@@ -30,7 +30,7 @@ pub(crate) use priming::learn_versions;
 pub(crate) use publisher::{OnAir, Publisher};
 pub(crate) use pull::Pull;
 pub(crate) use standby::{STAND_IN_PATH, Standby};
-pub(crate) use target::Target;
+pub use target::Target;
 
 use crate::{
     cluster::{
@@ -53,7 +53,8 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 /// One protocol and direction between the edge and a node.
-pub(crate) trait Transport {
+#[expect(async_fn_in_trait, reason = "its futures stay on the thread of the stream's actor")]
+pub trait Transport {
     const PROTOCOL: Protocol;
 
     /// Opens a connection. On success it replaces the previous one.
@@ -69,19 +70,6 @@ pub(crate) trait Transport {
 
     /// Closes whatever dropping does not.
     async fn close(&mut self) {}
-}
-
-/// The transport of a relayed publisher, which has none.
-pub(crate) enum NoPush {}
-
-impl Transport for NoPush {
-    const PROTOCOL: Protocol = Protocol::Srt;
-
-    async fn connect(&mut self, _: Target) -> Result<(), SrsError> {
-        match *self {}
-    }
-
-    async fn lost(&mut self) {}
 }
 
 /// The transport of a pull.

@@ -244,10 +244,8 @@ impl Checks {
     }
 
     fn add_publishers(&self) {
-        // A relayed publisher is inspected at its node, which is too late to see a loss.
-        let is_checked = |session: &Session| {
-            session.is_publisher() && session.is_connected() && !session.is_relayed() && !session.ended.is_cancelled()
-        };
+        let is_checked =
+            |session: &Session| session.is_publisher() && session.is_connected() && !session.ended.is_cancelled();
         let publishers = self.cluster.replica.sessions.filter(is_checked);
         let mut checks = self.by_session.lock();
         for session in publishers {
@@ -263,7 +261,7 @@ impl Checks {
                 check.poll(&self.cluster, &self.hls, &self.held, kind);
             }
             let timeout = if check.was_standby { Duration::ZERO } else { REPORT_TIMEOUT };
-            !check.session.is_relayed() && check.ended_at.is_none_or(|at| at.elapsed() < timeout)
+            check.ended_at.is_none_or(|at| at.elapsed() < timeout)
         });
     }
 

@@ -1,7 +1,11 @@
 //! What protocols other than WebRTC hold between a client's word and its node's: grants, and the leases they become.
 
 use super::helpers::{World, until};
-use edge::{ApiError, clients::broker::SessionRequest, cluster::srs::SrsError};
+use edge::{
+    ApiError,
+    clients::broker::{SessionRequest, Target, Transport},
+    cluster::srs::SrsError,
+};
 use futures_util::FutureExt as _;
 use proto::{
     StreamId, TokenId,
@@ -11,6 +15,21 @@ use proto::{
 };
 use std::time::Duration;
 use tokio::task::coop;
+
+/// A push that its node has accepted and never loses.
+struct SteadyPush;
+
+impl Transport for SteadyPush {
+    const PROTOCOL: Protocol = Protocol::Rtmp;
+
+    async fn connect(&mut self, _: Target) -> Result<(), SrsError> {
+        Ok(())
+    }
+
+    async fn lost(&mut self) {
+        std::future::pending().await
+    }
+}
 
 fn wanted(role: Role, stream: &StreamId, credential: Option<String>) -> SessionRequest {
     SessionRequest::new(role, Protocol::Rtmp, stream.clone(), credential, "127.0.0.1".parse().unwrap())
@@ -49,7 +68,7 @@ async fn a_publisher_that_hangs_up_while_its_session_starts_releases_its_claim()
     while coop::has_budget_remaining() {
         coop::consume_budget().await;
     }
-    assert!(grant.relay().now_or_never().is_none());
+    assert!(grant.open_publisher(SteadyPush).now_or_never().is_none());
     until("control-api is told by a release", || async { !world.truth.claimed(&cam()) }).await;
 }
 
@@ -89,8 +108,8 @@ async fn a_node_that_refuses_is_followed_by_the_next() {
 async fn a_lease_ends_with_the_event_and_the_session_with_the_lease() {
     let world = World::start().await;
     let broker = world.broker(0);
-    let lease = broker.grant(publish(&world)).await.unwrap().relay().await.unwrap();
-    let viewer = broker.grant(wanted(Role::Play, &cam(), None)).await.unwrap().relay().await.unwrap();
+    let lease = broker.grant(publish(&world)).await.unwrap().open_publisher(SteadyPush).await.unwrap();
+    let viewer = broker.grant(wanted(Role::Play, &cam(), None)).await.unwrap().open_viewer();
     until("both are counted", || async { world.metric("keystone_edge_sessions").await == Some(2) }).await;
     let id = viewer.session.id();
     let stream = cam();
@@ -104,21 +123,17 @@ async fn a_lease_ends_with_the_event_and_the_session_with_the_lease() {
 }
 
 #[actix_web::test]
-async fn a_lease_ends_with_the_token_that_let_it_in_and_that_of_an_srt_publisher_with_its_node() {
+async fn a_lease_ends_with_the_token_that_let_it_in() {
     let world = World::start().await;
     let broker = world.broker(0);
     let private = world.truth.add_stream("private", Visibility::Private);
     let key = Some(world.stream_key("private"));
-    let publisher = SessionRequest { protocol: Protocol::Srt, ..wanted(Role::Publish, &private, key) };
-    let lease = broker.grant(publisher).await.unwrap().relay().await.unwrap();
+    let publisher = wanted(Role::Publish, &private, key);
+    let lease = broker.grant(publisher).await.unwrap().open_publisher(SteadyPush).await.unwrap();
     let jti = TokenId::from_bytes([5; 16]);
     let token = world.token_with("private", Role::Play, |claims| claims.jti = jti);
-    let viewer = broker.grant(wanted(Role::Play, &private, Some(token))).await.unwrap().relay().await.unwrap();
+    let viewer = broker.grant(wanted(Role::Play, &private, Some(token))).await.unwrap().open_viewer();
     world.truth.tell(&Event::TokenRevoked { jti, expires_at: kit::clock::unix() + 60 });
     assert!(ends(&viewer).await);
     assert!(!lease.session.ended.is_cancelled());
-    let epoch = 1;
-    let reason = EndReason::NodeLost;
-    world.truth.tell(&Event::StreamEnded { stream: private, epoch, owner: None, reason, reconnect_ms: 0 });
-    assert!(ends(&lease).await);
 }

@@ -1,53 +1,27 @@
-//! SRT handshakes, and the relay to nodes that have their own passphrase, with fake callers and nodes. The cluster tests use libsrt.
+//! SRT handshakes with fake callers, which send no media. The cluster tests use real ones.
 
 mod caller;
 mod hostile;
-mod node;
 
-use super::helpers::{World, until};
+use super::helpers::{World, rtmp::FakeRtmp, until};
 use caller::{Call, Caller, Open};
-use node::{Behave, SrtNode};
-use proto::{
-    StreamId,
-    event::Event,
-    node::{Member, NodeAddresses},
-    session::{EndReason, Protocol, Role},
-    stream::Visibility,
-    ticket::{Scope, Ticket},
-};
+use proto::{StreamId, event::Event, session::EndReason, stream::Visibility};
 use std::time::Duration;
 
-/// A cluster whose nodes have these SRT ports; `true`: with a passphrase.
+/// An edge with an SRT port, and one node.
 struct Srt {
     world: World,
-    nodes: Vec<SrtNode>,
+    _nodes: Vec<FakeRtmp>,
 }
 
 impl Srt {
-    async fn with(ports: &[(Behave, bool)]) -> Self {
-        let world = World::of_members(ports.len(), &[("EDGE_SRT_LISTEN", "127.0.0.1:0")]).await;
-        let mut nodes = Vec::new();
-        for (behave, _) in ports {
-            nodes.push(SrtNode::start(*behave).await);
-        }
-        let mut members = world.members();
-        for ((member, node), (_, encrypted)) in members.iter_mut().zip(&nodes).zip(ports) {
-            let at =
-                NodeAddresses { srt: Some(node.address.to_string()), srt_encrypted: *encrypted, ..member.at.clone() };
-            *member = Member { at, ..member.clone() };
-        }
-        world.truth.members(&members);
-        until("the ports are known", || async { world.metric("keystone_edge_membership_version").await == Some(2) })
-            .await;
-        Self { world, nodes }
-    }
-
     async fn start() -> Self {
-        Self::with(&[(Behave::Accept, true)]).await
+        let (world, nodes) = World::with_rtmp(1, &[("EDGE_SRT_LISTEN", "127.0.0.1:0")]).await;
+        Self { world, _nodes: nodes }
     }
 
     async fn call(&self, stream_id: &str) -> Result<Open, u32> {
-        Caller::call(self.world.srt(0), Call::encrypted(stream_id)).await
+        Caller::call(self.world.srt(0), Call::plain(stream_id)).await
     }
 
     /// One that is let in.
@@ -76,75 +50,13 @@ fn cam() -> StreamId {
 }
 
 #[actix_web::test]
-async fn a_publisher_reaches_its_node_with_a_ticket_in_place_of_its_key() {
+async fn a_publisher_s_shutdown_ends_its_session() {
     let srt = Srt::start().await;
     let open = srt.open(&srt.publish("cam")).await;
-    let seen = srt.nodes[0].seen();
-    let (_, socket, stream_id, _) = &seen.conclusions[0];
-    assert_eq!(*socket, open.caller.id, "socket ids are end to end");
-    let ticket = stream_id.strip_prefix("#!::r=live/cam,m=publish,kst=").unwrap();
-    let node = &srt.world.node().node;
-    let service = &srt.world.node().run();
-    let keyring = srt.world.truth.keyring();
-    let ticket = Ticket::open(ticket, keyring, Scope { node, service, stream: &cam() }).unwrap();
-    assert_eq!((ticket.role, ticket.protocol), (Role::Publish, Protocol::Srt));
-    assert_eq!(ticket.client, Some("127.0.0.1".parse().unwrap()), "the caller's address, as the hook sees it");
-
-    open.send(b"to the node").await;
-    until("media arrives", || async { srt.nodes[0].seen().media == [b"to the node"] }).await;
-    srt.nodes[0].send(b"to the caller").await;
-    assert_eq!(open.media().await, b"to the caller");
     assert_eq!(srt.world.metric("keystone_edge_sessions").await, Some(1));
-
     open.shutdown().await;
-    until("the node hears it", || async { srt.nodes[0].seen().shutdowns == 1 }).await;
     until("the session is over", || async { srt.world.metric("keystone_edge_sessions").await == Some(0) }).await;
     assert_eq!(srt.counted("keystone_edge_srt_ended_total", "caller_left").await, 1);
-}
-
-#[actix_web::test]
-async fn a_burst_passes_whole_and_in_order() {
-    let srt = Srt::start().await;
-    let open = srt.open(&srt.publish("cam")).await;
-    let sent: Vec<Vec<u8>> = (0..200_u16).map(|n| [n.to_be_bytes().as_slice(), &[0x47; 1314]].concat()).collect();
-    // As many at once as a socket's default queue holds.
-    for (wave, media) in sent.chunks(40).enumerate() {
-        for one in media {
-            open.send(one).await;
-        }
-        until("the wave is there", || async { srt.nodes[0].seen().media.len() == (wave + 1) * 40 }).await;
-    }
-    open.send(b"a shorter one").await;
-    until("all is there", || async { srt.nodes[0].seen().media.len() == 201 }).await;
-    let seen = srt.nodes[0].seen().media;
-    assert!(seen[..200] == sent[..] && seen[200] == b"a shorter one");
-    for wave in sent.chunks(40) {
-        for media in wave {
-            srt.nodes[0].send(media).await;
-        }
-        for media in wave {
-            assert_eq!(&open.media().await, media);
-        }
-    }
-}
-
-#[actix_web::test]
-async fn only_viewers_of_a_relayed_publisher_are_relayed() {
-    let srt = Srt::start().await;
-    assert_eq!(srt.refused("#!::r=live/cam,m=request").await, 1404, "nobody publishes");
-    let _publisher = srt.open(&srt.publish("cam")).await;
-    let viewer = srt.open("#!::r=live/cam,m=request").await;
-    let seen = srt.nodes[0].seen();
-    assert!(seen.viewer_stream_id().starts_with("#!::r=live/cam,m=request,kst="));
-    assert_eq!(seen.callers().len(), 2, "each caller has a socket of its own towards the node");
-    srt.nodes[0].send(b"seen").await;
-    assert_eq!(viewer.media().await, b"seen");
-
-    let other = srt.world.truth.add_stream("other", Visibility::Public);
-    let node = srt.world.node().node.clone();
-    let service = srt.world.node().run();
-    srt.world.truth.go_live(&other, &node, &service, 1, proto::SessionId::from_bytes([9; 16]));
-    assert_eq!(srt.refused("live/other").await, 11, "the edge serves it, and has no passphrase");
 }
 
 #[actix_web::test]
@@ -157,12 +69,15 @@ async fn each_refusal_has_its_reason() {
     assert_eq!(srt.refused("live/private").await, 1401, "a private stream without a token");
     assert_eq!(srt.refused(&format!("#!::r=live/private,m=publish,token={key}")).await, 1403, "another stream's key");
     assert_eq!(srt.refused("live/nobody").await, 1404, "no such stream");
+    assert_eq!(srt.refused("live/cam").await, 1404, "nobody publishes");
     assert_eq!(srt.refused("").await, 1400);
     assert_eq!(srt.refused("#!::r=other/cam").await, 1400);
     assert_eq!(srt.refused("#!::r=live/cam,m=play").await, 1405);
     let old = Call { version: 4, ..Call::plain("live/cam") };
     assert_eq!(Caller::call(srt.world.srt(0), old).await.err(), Some(8), "an old handshake");
     let _publisher = srt.open(&srt.publish("cam")).await;
+    let encrypted = Caller::call(srt.world.srt(0), Call::encrypted("live/cam")).await;
+    assert_eq!(encrypted.err(), Some(11), "neither the edge nor the stream has a passphrase");
     assert_eq!(srt.refused(&srt.publish("cam")).await, 1409, "somebody publishes");
     let again = format!("{},takeover=1", srt.publish("cam"));
     assert!(srt.call(&again).await.is_ok(), "unless it takes over");
@@ -182,38 +97,19 @@ async fn a_caller_that_fails_the_handshake_takes_nothing_over() {
 }
 
 #[actix_web::test]
-async fn an_event_ends_both_sides_at_once() {
-    // The edge repeats the publisher's conclusion, as it does when a node is slow.
-    let srt = Srt::with(&[(Behave::Lose(1), true)]).await;
-    let publisher = srt.open(&srt.publish("cam")).await;
+async fn a_kicked_viewer_is_told_until_it_stops() {
+    let srt = Srt::start().await;
+    let _publisher = srt.world.publish_rtmp().await;
     let viewer = srt.open("live/cam").await;
-    let seen = srt.nodes[0].seen();
-    let ticket = seen.viewer_stream_id().rsplit('=').next().unwrap();
-    let node = &srt.world.node().node;
-    let service = &srt.world.node().run();
-    let id = Ticket::open(ticket, srt.world.truth.keyring(), Scope { node, service, stream: &cam() }).unwrap().session;
-    let reason = EndReason::Kicked;
-    srt.world.truth.tell(&Event::SessionClosed { id, stream: cam(), owner: None, reason });
-    assert!(viewer.is_ended().await, "the viewer within a second");
-    until("the node is told too", || async { srt.nodes[0].seen().shutdowns == 1 }).await;
+    let reported = || srt.world.truth.session_reports().into_iter().flat_map(|report| report.opened).next();
+    until("the viewer is reported", || async { reported().is_some() }).await;
+    let id = reported().unwrap().id;
+    srt.world.truth.tell(&Event::SessionClosed { id, stream: cam(), owner: None, reason: EndReason::Kicked });
+    assert!(viewer.is_ended().await);
     viewer.send(b"still here").await;
     assert!(viewer.is_ended().await, "a caller that goes on is told again");
-    publisher.send(b"on").await;
-    until("the publisher goes on", || async { srt.nodes[0].seen().media == [b"on"] }).await;
-    srt.world.truth.void(&cam());
-    assert!(publisher.is_ended().await, "its claim is void");
-    until("none is left", || async { srt.world.metric("keystone_edge_sessions").await == Some(0) }).await;
-    assert_eq!(srt.counted("keystone_edge_srt_ended_total", "cut").await, 2);
-}
-
-#[actix_web::test]
-async fn the_nodes_end_is_the_callers() {
-    let srt = Srt::start().await;
-    let open = srt.open(&srt.publish("cam")).await;
-    srt.nodes[0].shutdown().await;
-    assert!(open.is_ended().await);
-    until("the session is over", || async { srt.world.metric("keystone_edge_sessions").await == Some(0) }).await;
-    assert_eq!(srt.counted("keystone_edge_srt_ended_total", "node_ended").await, 1);
+    until("it is counted", || async { srt.counted("keystone_edge_srt_ended_total", "cut").await == 1 }).await;
+    assert!(srt.world.truth.claimed(&cam()), "the publisher goes on");
 }
 
 #[actix_web::test]
@@ -222,70 +118,6 @@ async fn an_edge_that_ends_tells_its_callers() {
     let open = srt.open(&srt.publish("cam")).await;
     srt.world.stop(0);
     assert!(open.is_ended().await);
-    until("the node hears it", || async { srt.nodes[0].seen().shutdowns == 1 }).await;
-}
-
-#[actix_web::test]
-async fn a_node_that_does_not_answer_is_followed_by_the_next() {
-    let srt = Srt::with(&[(Behave::Accept, true), (Behave::Accept, true)]).await;
-    for name in ["a", "b", "c", "d"] {
-        srt.world.truth.add_stream(name, Visibility::Public);
-    }
-    let mut members = srt.world.members();
-    let closed = kit::testing::closed_udp_socket();
-    let gone = closed.local_addr().unwrap();
-    for (member, address) in members.iter_mut().zip([gone, srt.nodes[1].address]) {
-        member.at.srt = Some(address.to_string());
-        member.at.srt_encrypted = true;
-    }
-    srt.world.truth.members(&members);
-    until("known", || async { srt.world.metric("keystone_edge_membership_version").await == Some(3) }).await;
-    for name in ["a", "b", "c", "d"] {
-        assert!(srt.call(&srt.publish(name)).await.is_ok(), "{name}");
-    }
-    assert_eq!(srt.nodes[1].seen().callers().len(), 4);
-    assert!(srt.counted("keystone_edge_srt_handshakes_total", "again").await >= 1, "the first was tried");
-}
-
-#[actix_web::test]
-async fn a_node_s_own_refusal_reaches_the_caller_and_nothing_is_held() {
-    let srt = Srt::with(&[(Behave::Refuse(11), true)]).await;
-    assert_eq!(srt.refused(&srt.publish("cam")).await, 11);
-    until("its reservation is released", || async { !srt.world.truth.claimed(&cam()) }).await;
-    let srt = Srt::with(&[(Behave::Silent, true)]).await;
-    assert_eq!(srt.refused(&srt.publish("cam")).await, 1503);
-    until("its reservation is released", || async { !srt.world.truth.claimed(&cam()) }).await;
-}
-
-#[actix_web::test]
-async fn a_lost_answer_is_asked_for_again_and_nothing_starts_twice() {
-    let srt = Srt::with(&[(Behave::Lose(2), true)]).await;
-    let open = srt.open(&srt.publish("cam")).await;
-    open.send(b"x").await;
-    until("media arrives", || async { srt.nodes[0].seen().media == [b"x"] }).await;
-    let seen = srt.nodes[0].seen();
-    assert!(seen.conclusions.len() >= 3);
-    assert_eq!(seen.callers().len(), 1, "one socket towards the node");
-    let first = &seen.conclusions[0].2;
-    assert!(seen.conclusions.iter().all(|(_, _, text, _)| text == first), "one ticket");
-}
-
-#[actix_web::test]
-async fn callers_with_a_passphrase_go_to_nodes_with_one() {
-    let srt = Srt::with(&[(Behave::Accept, false), (Behave::Accept, true)]).await;
-    for name in ["a", "b", "c"] {
-        srt.world.truth.add_stream(name, Visibility::Public);
-        srt.open(&srt.publish(name)).await;
-    }
-    assert!(srt.nodes[1].seen().conclusions.iter().all(|(.., encrypted)| *encrypted));
-    assert_eq!((srt.nodes[0].seen().callers().len(), srt.nodes[1].seen().callers().len()), (0, 3));
-    let without_passphrase = Caller::call(srt.world.srt(0), Call::plain("live/a")).await;
-    assert_eq!(without_passphrase.err(), Some(11));
-    srt.open("live/a").await;
-
-    let plain = Srt::with(&[(Behave::Accept, false)]).await;
-    assert_eq!(plain.refused(&plain.publish("cam")).await, 11, "no node has a passphrase");
-    until("its reservation is released", || async { !plain.world.truth.claimed(&cam()) }).await;
 }
 
 #[actix_web::test]
@@ -317,7 +149,7 @@ async fn any_edge_concludes_what_another_induced() {
     let stream_id = srt.publish("cam");
     let deadline = tokio::time::Instant::now() + Duration::from_secs(5);
     loop {
-        caller.udp.send(&caller.conclusion(&Call::encrypted(&stream_id), cookie)).await.unwrap();
+        caller.udp.send(&caller.conclusion(&Call::plain(&stream_id), cookie)).await.unwrap();
         let Some(answer) = caller.hear(Duration::from_millis(250)).await else {
             assert!(tokio::time::Instant::now() < deadline, "no answer");
             continue;
@@ -332,7 +164,7 @@ async fn any_edge_concludes_what_another_induced() {
 async fn an_unknown_passphrase_does_not_count_as_none() {
     const UNSECURE: u32 = proto::wire::srt::reject::UNSECURE;
     const DOWN: u32 = proto::wire::srt::reject::DOWN;
-    let srt = Srt::with(&[(Behave::Accept, false)]).await;
+    let srt = Srt::start().await;
     let truth = &srt.world.truth;
     let stream_id = srt.publish("cam");
     let refusal = async || Caller::call(srt.world.srt(0), Call::plain(&stream_id)).await.err();

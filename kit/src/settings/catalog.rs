@@ -53,7 +53,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["CONTROL_API_CORS_ORIGINS"], Described("none"), "comma list of origins"),
         ] },
         Topic { title: "HTTP and discovery", reader: ReadBy::Edge, settings: &[
-            Setting(&["SRS_UPSTREAM"], Described("the nodes enrolled at control-api"), "static list of media nodes, in addition to the enrolled ones; its addresses, weights and zones take precedence: `http://host:1985[?id=&rtmp=&http=&rtc=&srt=&srt_encrypted=&weight=&zone=&region=][,…]`; without `id` the edge reads it from the node; `weight` 1 to 100; an invalid port is logged and not used"),
+            Setting(&["SRS_UPSTREAM"], Described("the nodes enrolled at control-api"), "static list of media nodes, in addition to the enrolled ones; its addresses, weights and zones take precedence: `http://host:1985[?id=&rtmp=&http=&rtc=&srt=&weight=&zone=&region=][,…]`; without `id` the edge reads it from the node; `weight` 1 to 100; an invalid port is logged and not used"),
             Setting(&["CONTROL_API_URL"], Described("found in Redis"), "comma list of control-api addresses"),
             Setting(&["EDGE_LISTEN"], Value("0.0.0.0:8082"), "HTTP"),
             Setting(&["EDGE_ADVERTISE_URL"], Described("from the listen address"), "where control-api and the other edges reach this process; not a load balancer"),
@@ -137,7 +137,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["EDGE_RTMP_LISTEN"], Value("0.0.0.0:1935"), "RTMP ([rtmp.md](rtmp.md)); `off`. Here and for SRT and RTMPS, a wildcard address accepts IPv4 and IPv6"),
             Setting(&["EDGE_SRT_LISTEN"], Value("0.0.0.0:10080"), "SRT, UDP ([srt.md](srt.md)), which needs libsrt 1.5; `off`"),
             Setting(&["EDGE_SRT_PASSPHRASE"], Described("none"), "10 to 79 bytes; for [encrypted SRT](srt.md#encryption) clients of streams that have no passphrase of their own. Use the same on every edge"),
-            Setting(&["EDGE_SRT_REQUIRE_ENCRYPTION"], Value("false"), "`true` refuses unencrypted SRT clients"),
+            Setting(&["EDGE_SRT_REQUIRE_ENCRYPTION"], Value("false"), "`true` refuses unencrypted SRT clients. control-api reads it only as a confirmation, where [media nodes had the passphrase](srt.md#a-passphrase-in-srsconf) (`NODES_SRT_ENCRYPTED`)"),
             Setting(&["RTMP_TLS_CERT", "RTMP_TLS_KEY"], Described("none"), "paths of PEM files, certificate chain and private key: RTMP with TLS"),
             Setting(&["EDGE_RTMPS_LISTEN"], Described("`0.0.0.0:1936` with a certificate"), "RTMP with TLS; `off`"),
         ] },
@@ -163,7 +163,6 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
     ("Cluster", &[
         Topic { title: "Node enrollment", reader: ReadBy::Control, settings: &[
             Setting(&["NODES_BOOTSTRAP"], Described("empty"), "`id:secret[,…]`: media nodes enrolled from the start"),
-            Setting(&["NODES_SRT_ENCRYPTED"], Described("none"), "comma list of ids of `NODES_BOOTSTRAP` whose SRT port has a passphrase, for the [deprecated relay](srt.md#the-deprecated-relay)"),
             Setting(&["NODES_CIDR"], Described("loopback and private networks (RFC 1918, RFC 4193)"), "comma list of networks for media nodes whose addresses come from their heartbeats (`NODES_BOOTSTRAP`, or enrolled without `at`); heartbeats from elsewhere are refused"),
             Setting(&["ALLOW_UNKNOWN_SRS"], Value("0"), "`1`: SRS of an untested major version may join"),
         ] },

@@ -25,7 +25,7 @@ pub struct CreateToken {
     /// Also creates a short code for a share link. Only for play tokens that are not single-use.
     #[serde(default)]
     pub link: bool,
-    /// For monitoring: sessions with this play token are not listed, and count neither as viewers nor as views. Sessions through the SRT relay still count.
+    /// For monitoring: sessions with this play token are not listed, and count neither as viewers nor as views.
     /// It also plays a rehearsal, and draft and untrimmed recordings.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub preview: bool,

@@ -18,7 +18,7 @@ pub use handshake::{
     CIF_BYTES, Extension, ExtensionKind, Extensions, HANDSHAKE_BYTES, HANDSHAKE_LEN_MAX, Handshake, HandshakeError,
     Kind, STREAM_ID_LEN_MAX, conclude, induction_reply, rejection,
 };
-pub use streamid::{StreamIdError, StreamRequest, TrackSelection, canonical};
+pub use streamid::{StreamIdError, StreamRequest, TrackSelection};
 
 /// Bytes of the header.
 pub const HEADER_BYTES: usize = 16;

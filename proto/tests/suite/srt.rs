@@ -2,10 +2,9 @@
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on has failed")]
 
 use proto::{
-    StreamId,
     session::Role,
     wire::srt::{
-        ExtensionKind, Handshake, Kind, StreamRequest, canonical, conclude, induction_reply, reject,
+        ExtensionKind, Handshake, Kind, StreamRequest, conclude, induction_reply, reject,
         session::{Input, Output, Session},
     },
 };
@@ -19,7 +18,7 @@ fn vector(name: &str) -> Vec<u8> {
 
 /// What the captured rewriting put in place of the callers' stream ids.
 fn rewritten(stream: &str) -> String {
-    canonical(&StreamId::parse(stream).unwrap(), Role::Publish, &"T".repeat(200))
+    format!("#!::r=live/{stream},m=publish,kst={}", "T".repeat(200))
 }
 
 #[test]

@@ -47,7 +47,6 @@ fn publish(sim: &Sim, key: &StreamKey) {
         takeover: false,
         backup: false,
         replaces: None,
-        srt: None,
     };
     accept(sim, 0, request);
 }

@@ -88,17 +88,12 @@ async fn run(args: &cli::Matrix, place: &Place) -> anyhow::Result<Outcome> {
     std::fs::create_dir_all(&place.data)?;
     let browser = Browser::start(&place.root, &place.data.join("browser.log"), args.jobs * 2 + 1).await?;
     let on = |settings: &[Setting]| cases.iter().filter(|case| settings.contains(&case.setting)).collect::<Vec<_>>();
-    let clusters = [
-        ("plain", on(&[Setting::Shared, Setting::Alone])),
-        ("relayed", on(&[Setting::Relayed])),
-        ("expendable", on(&[Setting::Expendable])),
-    ];
+    let clusters = [("plain", on(&[Setting::Shared, Setting::Alone])), ("expendable", on(&[Setting::Expendable]))];
     for (folder, cases) in clusters.into_iter().filter(|(_, cases)| !cases.is_empty()) {
         let options = Options {
             shape: Shape { controls: 2, edges: 2, nodes: 3 },
             media: Some(Media::Srs),
             data: place.data.join(folder),
-            srt_passphrase: (cases[0].setting == Setting::Relayed).then(|| lab::SRT_PASSPHRASE.to_owned()),
             ..place.options()
         };
         let played = place.with_cluster(options, async |cluster| {

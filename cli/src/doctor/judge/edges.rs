@@ -18,7 +18,7 @@ pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
             .into();
     }
     let mut findings = hls(&edges);
-    findings.extend([whep(&edges), ffmpeg(&edges), encoder(&edges), transcoding(&edges), srt(facts, &edges)]);
+    findings.extend([whep(&edges), ffmpeg(&edges), encoder(&edges), transcoding(&edges), srt(&edges)]);
     findings.push(buffers(&edges));
     findings
 }
@@ -139,28 +139,21 @@ fn transcoding(edges: &[&Service]) -> Finding {
     }
 }
 
-fn srt(facts: &Facts, edges: &[&Service]) -> Finding {
-    let Some(Ok(nodes)) = &facts.nodes else { return skipped("srt", "needs the node list") };
+fn srt(edges: &[&Service]) -> Finding {
     if edges.iter().any(|edge| edge.has_srt_passphrase.is_none()) {
         return skipped("srt", "needs a newer control-api");
     }
     let Some(lacking) = ids(edges, |edge| edge.has_srt_passphrase == Some(false)) else {
         return ok("srt", "all edges have EDGE_SRT_PASSPHRASE");
     };
-    if nodes.iter().any(|node| node.srt_encrypted) {
-        warn(
-            "srt",
-            format!("the deprecated relay to SRS, which has no failover, carries encrypted SRT at {lacking}"),
-            "set EDGE_SRT_PASSPHRASE on every edge to the passphrase in srs.conf (docs/srt.md)",
-        )
-    } else if edges.iter().any(|edge| edge.has_srt_passphrase == Some(true)) {
+    if edges.iter().any(|edge| edge.has_srt_passphrase == Some(true)) {
         warn(
             "srt",
             format!("only some edges have EDGE_SRT_PASSPHRASE; its clients are refused at {lacking}"),
             "set the same EDGE_SRT_PASSPHRASE on every edge",
         )
     } else {
-        ok("srt", "no node needs the deprecated relay")
+        ok("srt", "no edge has EDGE_SRT_PASSPHRASE")
     }
 }
 

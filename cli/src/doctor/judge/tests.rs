@@ -237,12 +237,8 @@ fn edge_and_node_findings_name_their_cause() {
         }),
         ("encoder", Verdict::Skipped, "no result from e2", |f| edge(f).transcoding = Some((0, 1_000))),
         ("ffmpeg", Verdict::Skipped, "metrics", |f| edge(f).has_ffmpeg = None),
-        ("srt", Verdict::Warn, "deprecated relay to SRS, which has no failover, carries encrypted SRT at e2", |f| {
-            node(f).srt_encrypted = true;
-            edge(f).has_srt_passphrase = Some(false);
-        }),
-        ("srt", Verdict::Ok, "all edges", |f| node(f).srt_encrypted = true),
-        ("srt", Verdict::Ok, "no node", |f| {
+        ("srt", Verdict::Ok, "all edges", |_| ()),
+        ("srt", Verdict::Ok, "no edge", |f| {
             f.services.iter_mut().flatten().flatten().for_each(|service| service.has_srt_passphrase = Some(false));
         }),
         ("srt", Verdict::Warn, "refused at e2", |f| edge(f).has_srt_passphrase = Some(false)),

@@ -8,7 +8,7 @@ use proto::{
     NodeId, StreamId,
     api::{Route, RouteNode, RoutePlacement, RouteVerdict},
     fleet::{EdgeInfo, Placement},
-    node::{Membership, NodeLimits, NodeState, SrtPort},
+    node::{Membership, NodeLimits, NodeState},
 };
 use std::collections::BTreeMap;
 
@@ -21,8 +21,6 @@ pub struct Known<'a> {
     pub loads: &'a BTreeMap<NodeId, Load>,
     /// Unix milliseconds of each node's last heartbeat.
     pub received_ms: &'a BTreeMap<NodeId, u64>,
-    /// The kind of port that the stream's publisher needs, when it came over SRT.
-    pub srt: Option<SrtPort>,
     /// The edge of the stream's publisher. Nodes in its region and zone are preferred.
     pub edge: Option<&'a EdgeInfo>,
     pub now_ms: u64,
@@ -61,10 +59,9 @@ pub fn without(loads: &mut BTreeMap<NodeId, Load>, home: &NodeId) {
 
 /// Adds the decision that would be made now, with a verdict per node.
 pub fn explained(route: &mut Route, known: &Known<'_>) {
-    let unfit = known.nodes.unfit(known.srt);
     let region = known.edge.and_then(|edge| edge.region.as_deref());
     let zone = known.edge.and_then(|edge| edge.zone.as_deref()).map(|name| Zone(name.into()));
-    let policy = Policy { zone: zone.as_ref(), region, unfit: &unfit, ..Policy::default() };
+    let policy = Policy { zone: zone.as_ref(), region, ..Policy::default() };
     let judged = explain(&known.nodes.ring, known.loads, route.stream.as_str().as_bytes(), &policy);
     let home = route.placement.as_ref().map(|placement| placement.node.clone());
     route.nodes = judged.iter().enumerate().filter_map(|(at, one)| node(at, one, home.as_ref(), known)).collect();
@@ -182,8 +179,7 @@ mod tests {
     fn route(membership: &Membership, loads: &BTreeMap<NodeId, Load>, live_on: Option<&str>) -> Route {
         let nodes = Nodes::of(membership).unwrap();
         let received_ms = BTreeMap::from([(id("a"), 400)]);
-        let known =
-            Known { nodes: &nodes, membership, loads, received_ms: &received_ms, srt: None, edge: None, now_ms: 1_000 };
+        let known = Known { nodes: &nodes, membership, loads, received_ms: &received_ms, edge: None, now_ms: 1_000 };
         let stream = StreamId::parse("cam").unwrap();
         let placement = live_on.map(|node| Placement {
             stream: stream.clone(),

@@ -7,7 +7,7 @@ use proto::{
     NodeId, ServiceId, StreamId,
     fleet::NodeInfo,
     internal::ProposedNode,
-    node::{self, Membership, SrtPort},
+    node::{self, Membership},
 };
 use std::collections::BTreeMap;
 
@@ -19,8 +19,6 @@ pub struct Nodes {
     pub ring: Ring,
     /// Each node's instance, if known.
     pub runs: BTreeMap<NodeId, ServiceId>,
-    /// Each node's SRT port; `None` until ports are known.
-    pub srt: Option<BTreeMap<NodeId, SrtPort>>,
 }
 
 impl Nodes {
@@ -31,7 +29,6 @@ impl Nodes {
             version: membership.version,
             ring: Ring::build(&members)?,
             runs: membership.members.iter().filter_map(run).collect(),
-            srt: Some(membership.members.iter().filter_map(|one| Some((one.id.clone(), one.at.srt_port()?))).collect()),
         })
     }
 
@@ -48,15 +45,7 @@ impl Nodes {
         };
         let members: Vec<Member> = all.iter().map(member).collect();
         let runs = all.iter().filter_map(|(id, info)| Some((id.clone(), info.as_ref()?.service.clone()))).collect();
-        Ok(Self { version: 0, ring: Ring::build(&members)?, runs, srt: None })
-    }
-
-    /// The nodes that cannot take an SRT caller of this kind.
-    pub fn unfit(&self, wanted: Option<SrtPort>) -> Vec<NodeId> {
-        let Some(wanted) = wanted else { return Vec::new() };
-        let Some(ports) = &self.srt else { return Vec::new() };
-        let unfit = |id: &&NodeId| ports.get(*id) != Some(&wanted);
-        self.ring.members().iter().map(|member| &member.id).filter(unfit).cloned().collect()
+        Ok(Self { version: 0, ring: Ring::build(&members)?, runs })
     }
 
     /// Whether this is the node's current instance, as far as is known.

@@ -16,7 +16,6 @@ use placement::{Load, Policy, RingError};
 use proto::{
     BroadcastId, NodeId, SessionId, StreamId, UserId,
     internal::{Credential, ReserveRequest},
-    node::SrtPort,
     session::{EndReason, Protocol},
     ticket::Ticket,
 };
@@ -141,15 +140,10 @@ impl<P: Ports> Claims<P> {
         self.ports.ring()
     }
 
-    /// Decides where `stream` would go now. `srt` is the kind of port that an SRT caller needs.
+    /// Decides where `stream` would go now.
     ///
     /// This is read-only. [`Self::reserve`] decides again when it claims the stream.
-    pub async fn decide(
-        &self,
-        stream: &StreamId,
-        srt: Option<SrtPort>,
-        region: Option<&str>,
-    ) -> Result<PlacementDecision, ReserveError> {
+    pub async fn decide(&self, stream: &StreamId, region: Option<&str>) -> Result<PlacementDecision, ReserveError> {
         let nodes = self.ports.ring()?;
         let streams = self.ports.store().streams_by_node().await?;
         let load = |member: &placement::Member| {
@@ -157,8 +151,7 @@ impl<P: Ports> Claims<P> {
             Load { streams: streams.get(&member.id).copied().unwrap_or_default(), clients, bandwidth_kbps }
         };
         let loads = nodes.ring.members().iter().map(|member| (member.id.clone(), load(member))).collect();
-        let unfit = nodes.unfit(srt);
-        Ok(decided(nodes, loads, stream, &Policy { region, unfit: &unfit, ..Policy::default() }))
+        Ok(decided(nodes, loads, stream, &Policy { region, ..Policy::default() }))
     }
 
     /// Reserves a stream on the first eligible node with capacity, from the edge's proposal or else our own candidates.
@@ -176,7 +169,7 @@ impl<P: Ports> Claims<P> {
 
     async fn reserve_in_store(&self, request: &ReserveRequest) -> Result<GrantedClaim, ReserveError> {
         for _ in 0..DECISIONS_MAX {
-            let decided = self.decide(&request.stream, request.srt, request.region.as_deref()).await?;
+            let decided = self.decide(&request.stream, request.region.as_deref()).await?;
             let order = decided.order_for_claim(&request.nodes);
             if order.is_empty() {
                 return Err(ReserveError::NoNode { why: decided.no_node_reason(&request.nodes) });

@@ -28,8 +28,6 @@ pub struct Enrolment {
     pub id: NodeId,
     /// Its addresses; `None` for a node from `NODES_BOOTSTRAP`, whose heartbeats report them.
     pub at: Option<NodeAddresses>,
-    /// Its SRT port has a passphrase. This is separate from `at`, because heartbeats do not report it.
-    pub srt_encrypted: bool,
     /// Addresses clients may reach it at directly.
     pub public: Vec<String>,
     pub weight: u8,
@@ -50,7 +48,6 @@ impl Enrolment {
         Self {
             id,
             at: None,
-            srt_encrypted: false,
             public: Vec::new(),
             weight: 1,
             zone: None,
@@ -67,7 +64,6 @@ impl Enrolment {
         let zone = asked.zone.clone().filter(|zone| !zone.is_empty());
         let made = Self {
             at: asked.at.clone(),
-            srt_encrypted: asked.at.as_ref().is_some_and(|at| at.srt_encrypted),
             public: asked.public.clone(),
             weight: asked.weight,
             zone,
@@ -81,7 +77,6 @@ impl Enrolment {
     pub fn changed(mut self, asked: &UpdateNode) -> Result<Self, Invalid> {
         if let Some(at) = &asked.at {
             self.at = Some(at.clone());
-            self.srt_encrypted = at.srt_encrypted;
         }
         if let Some(public) = &asked.public {
             self.public.clone_from(public);

@@ -95,14 +95,7 @@ fn resolve(ip: &str, endpoints: &BTreeMap<String, Vec<String>>) -> Option<NodeAd
     let host = api.0.or_else(|| ip.parse().ok())?;
     let at = |(bound, port): (Option<IpAddr>, u16)| SocketAddr::new(bound.unwrap_or(host), port).to_string();
     let of = |kind| first(kind).map(at);
-    Some(NodeAddresses {
-        api: at(api),
-        http: of("http"),
-        rtmp: of("rtmp"),
-        srt: of("srt"),
-        rtc: of("rtc"),
-        srt_encrypted: false,
-    })
+    Some(NodeAddresses { api: at(api), http: of("http"), rtmp: of("rtmp"), srt: of("srt"), rtc: of("rtc") })
 }
 
 /// Checks a heartbeat against what is enrolled. A node without enrolled addresses must be within `allowed`.

@@ -12,13 +12,13 @@ use std::collections::BTreeSet;
 use time::{Duration, OffsetDateTime};
 
 const COLUMNS: &str =
-    "id, api, http, rtmp, srt, rtc, srt_encrypted, public, weight, zone, region, streams_max AS streams, clients_max AS clients,
+    "id, api, http, rtmp, srt, rtc, public, weight, zone, region, streams_max AS streams, clients_max AS clients,
     bandwidth_kbps_max AS bandwidth_kbps, secret_hash, secret_previous_hash, secret_previous_until, cordoned_at, drain_deadline, created_at";
 
 fn enrolment(row: &Row) -> StoreResult<Enrolment> {
     let at = match column::<Option<String>>(row, "api")? {
         None => None,
-        Some(_) => Some(read!(row, NodeAddresses { api, http, rtmp, srt, rtc, srt_encrypted })?),
+        Some(_) => Some(read!(row, NodeAddresses { api, http, rtmp, srt, rtc })?),
     };
     let previous: Option<String> = column(row, "secret_previous_hash")?;
     let secrets = NodeSecrets {
@@ -33,7 +33,6 @@ fn enrolment(row: &Row) -> StoreResult<Enrolment> {
             limits: limits,
             secrets: secrets,
             id,
-            srt_encrypted,
             public,
             weight,
             zone,
@@ -62,27 +61,21 @@ pub async fn count(db: &impl Db) -> StoreResult<i64> {
 /// Enrols a node, or rotates its secret with an overlap if that differs. Other columns are unchanged.
 ///
 /// Returns true if it was enrolled, false if its secret was rotated, and `None` if nothing changed.
-pub async fn bootstrap(
-    db: &impl Db,
-    id: &NodeId,
-    hash: &str,
-    srt_encrypted: bool,
-    overlap: Duration,
-) -> StoreResult<Option<bool>> {
-    let sql = "INSERT INTO nodes (id, secret_hash, srt_encrypted) VALUES ($1, $2, $4)
+pub async fn bootstrap(db: &impl Db, id: &NodeId, hash: &str, overlap: Duration) -> StoreResult<Option<bool>> {
+    let sql = "INSERT INTO nodes (id, secret_hash) VALUES ($1, $2)
                ON CONFLICT (id) DO UPDATE SET secret_hash = excluded.secret_hash, secret_previous_hash = nodes.secret_hash,
                    secret_previous_until = now() + $3 * interval '1 second'
                WHERE nodes.secret_hash <> excluded.secret_hash
                RETURNING xmax = 0 AS enrolled";
-    let answer = db.run(sql, &[id, &hash, &overlap.whole_seconds(), &srt_encrypted]).await?;
+    let answer = db.run(sql, &[id, &hash, &overlap.whole_seconds()]).await?;
     answer.first(|row| column(row, "enrolled"))
 }
 
 /// Adds a node; false if the id is taken. The previous secret, cordon and enrolment time get their column defaults.
 pub async fn insert(db: &impl Db, node: &Enrolment) -> StoreResult<bool> {
     let sql = "INSERT INTO nodes (id, api, http, rtmp, srt, rtc, public, weight, zone, streams_max, clients_max, bandwidth_kbps_max,
-                   srt_encrypted, region, secret_hash)
-               VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15) ON CONFLICT (id) DO NOTHING";
+                   region, secret_hash)
+               VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14) ON CONFLICT (id) DO NOTHING";
     write(db, sql, node, Some(&node.secrets.current)).await
 }
 
@@ -90,31 +83,17 @@ pub async fn insert(db: &impl Db, node: &Enrolment) -> StoreResult<bool> {
 pub async fn update(db: &impl Db, node: &Enrolment) -> StoreResult<bool> {
     let sql =
         "UPDATE nodes SET api = $2, http = $3, rtmp = $4, srt = $5, rtc = $6, public = $7, weight = $8, zone = $9,
-                   streams_max = $10, clients_max = $11, bandwidth_kbps_max = $12, srt_encrypted = $13, region = $14 WHERE id = $1";
+                   streams_max = $10, clients_max = $11, bandwidth_kbps_max = $12, region = $13 WHERE id = $1";
     write(db, sql, node, None).await
 }
 
 async fn write(db: &impl Db, sql: &str, node: &Enrolment, secret: Option<&String>) -> StoreResult<bool> {
-    let Enrolment { id, at, srt_encrypted, public, weight, zone, region, limits, .. } = node;
+    let Enrolment { id, at, public, weight, zone, region, limits, .. } = node;
     let api = at.as_ref().map(|at| &at.api);
     let NodeAddresses { http, rtmp, srt, rtc, .. } = &at.clone().unwrap_or_default();
     let NodeLimits { streams, clients, bandwidth_kbps } = limits;
-    let mut params: Vec<&dyn Param> = vec![
-        id,
-        &api,
-        http,
-        rtmp,
-        srt,
-        rtc,
-        public,
-        weight,
-        zone,
-        streams,
-        clients,
-        bandwidth_kbps,
-        srt_encrypted,
-        region,
-    ];
+    let mut params: Vec<&dyn Param> =
+        vec![id, &api, http, rtmp, srt, rtc, public, weight, zone, streams, clients, bandwidth_kbps, region];
     params.extend(secret.map(|secret| secret as &dyn Param));
     Ok(db.run(sql, &params).await?.changed == 1)
 }

@@ -12,8 +12,6 @@ proto::labels! {
         UnsupportedVideoCodec = "unsupported_video_codec",
         UnsupportedVideoFormat = "unsupported_video_format",
         UnsupportedAudioCodec = "unsupported_audio_codec",
-        NoPlayableVideo = "no_playable_video",
-        NoPlayableAudio = "no_playable_audio",
         NoVideo = "no_video",
         NoAudio = "no_audio",
         TrackStopped = "track_stopped",
@@ -45,13 +43,13 @@ impl Code {
             Self::NoKeyframes => {
                 "Turn off intra refresh and open GOP in the encoder, and set its keyframe interval to 2 s."
             }
-            Self::UnsupportedVideoCodec | Self::NoPlayableVideo => {
+            Self::UnsupportedVideoCodec => {
                 "Set the encoder or camera to H.264. In OBS: Settings > Output. In ffmpeg: -c:v libx264."
             }
             Self::UnsupportedVideoFormat => {
                 "Send progressive 8-bit 4:2:0 video with square pixels. In OBS: Settings > Advanced, Color Format NV12. In ffmpeg: -pix_fmt yuv420p, and -vf yadif,scale=iw*sar:ih,setsar=1."
             }
-            Self::UnsupportedAudioCodec | Self::NoPlayableAudio => {
+            Self::UnsupportedAudioCodec => {
                 "Set the encoder or camera to AAC. In OBS: Settings > Output. In ffmpeg: -c:a aac."
             }
             Self::NoVideo => "If this is not intended, add a video source to the encoder.",

@@ -4,7 +4,7 @@
 use media::{
     Inspector, TrackKind,
     format::flv::{Demuxer, Tag, read_file},
-    health::{Vantage, assess},
+    health::assess,
 };
 use proto::api::{HealthStatus, LiveMedia, StreamHealth};
 use std::{process::Command, time::Duration};
@@ -26,7 +26,7 @@ fn inspect(options: &str, arrival: impl Fn(u32) -> u32) -> Inspector {
 }
 
 fn health(options: &str) -> (StreamHealth, LiveMedia) {
-    assess(&inspect(options, |timestamp| timestamp), END, Vantage::Ingest).unwrap()
+    assess(&inspect(options, |timestamp| timestamp), END).unwrap()
 }
 
 fn codes(health: &StreamHealth) -> Vec<&str> {
@@ -71,7 +71,7 @@ fn a_small_audience_is_sent_to_hls_only_for_video_that_browsers_play_that_way() 
     ] {
         let mut inspector = inspect(&format!("-c:v libx264 {options}"), |timestamp| timestamp);
         inspector.conversions.webrtc = Some(media::Conversion::Available);
-        let (_, media) = assess(&inspector, END, Vantage::Ingest).unwrap();
+        let (_, media) = assess(&inspector, END).unwrap();
         assert_eq!((media.webrtc, media.webrtc_from_viewers), (true, expected), "{options}");
     }
 }
@@ -101,19 +101,17 @@ fn each_problem_has_its_code_and_player_hints() {
 }
 
 #[test]
-fn tracks_that_the_node_does_not_return_are_not_playable() {
-    let (audio_only, _) = assess(&inspect("-vn", |timestamp| timestamp), END, Vantage::Node).unwrap();
-    assert_eq!((audio_only.status, codes(&audio_only)), (HealthStatus::Warning, vec!["no_playable_video"]));
-    assert_eq!(assess(&Inspector::default(), Duration::from_secs(2), Vantage::Node), None);
-    let (empty, media) = assess(&Inspector::default(), END, Vantage::Node).unwrap();
-    assert_eq!((empty.status, codes(&empty)), (HealthStatus::Error, vec!["no_playable_video", "no_playable_audio"]));
+fn a_stream_without_tracks_is_an_error() {
+    assert_eq!(assess(&Inspector::default(), Duration::from_secs(2)), None);
+    let (empty, media) = assess(&Inspector::default(), END).unwrap();
+    assert_eq!((empty.status, codes(&empty)), (HealthStatus::Error, vec!["no_video", "no_audio"]));
     assert!(!media.video && !media.audio);
 }
 
 #[test]
 fn late_media_is_a_stall_and_a_slide_show_is_not() {
     let late = inspect(VIDEO, |timestamp| if (3_000..5_000).contains(&timestamp) { 5_000 } else { timestamp });
-    let (stalled, _) = assess(&late, END, Vantage::Ingest).unwrap();
+    let (stalled, _) = assess(&late, END).unwrap();
     assert_eq!((stalled.stalls, codes(&stalled)), (1, vec!["stalls"]));
     assert_eq!(health("-c:v libx264 -r 0.5 -g 1 -an").0.stalls, 0);
 }
@@ -133,7 +131,7 @@ fn rtp_is_inspected_across_a_timestamp_wrap() {
         }
         inspector.rtp(now, TrackKind::Audio, frame * 1_920, &[0xFC, 1]);
     }
-    let (health, _) = assess(&inspector, END, Vantage::Ingest).unwrap();
+    let (health, _) = assess(&inspector, END).unwrap();
     assert_eq!(codes(&health), [""; 0]);
     let video = health.video.unwrap();
     assert_eq!((video.width, video.frame_rate, video.keyframe_interval_ms), (Some(320), Some(25.0), Some(2_000)));
@@ -143,7 +141,7 @@ fn rtp_is_inspected_across_a_timestamp_wrap() {
 #[test]
 fn captions_are_reported_once_seen() {
     let mut inspector = inspect(&format!("{VIDEO} -an"), |timestamp| timestamp);
-    let has_captions = |inspector: &Inspector| assess(inspector, END, Vantage::Ingest).unwrap().1.captions;
+    let has_captions = |inspector: &Inspector| assess(inspector, END).unwrap().1.captions;
     assert!(!has_captions(&inspector));
     let sei = b"\x27\x01\0\0\0\0\0\0\x12\x06\x04\x0e\xb5\0\x31GA94\x03\xc1\xff\xfc\x94\x20\xff\x80";
     inspector.push(END, &Demuxer::default().push(Tag::new(9, 9_000, sei.to_vec())).unwrap());
@@ -164,7 +162,7 @@ fn a_track_that_stops_is_named_and_has_no_rate() {
                     &Demuxer::default().push(Tag::new(tag_type, at, tag.to_vec())).unwrap(),
                 );
             }
-            assess(&inspector, end, Vantage::Ingest).unwrap().0
+            assess(&inspector, end).unwrap().0
         };
         assert!(!codes(&continue_until(9_100..18_000)).contains(&"track_stopped"));
         let health = continue_until(18_000..20_000);
@@ -179,6 +177,6 @@ fn a_track_that_stops_is_named_and_has_no_rate() {
 fn audio_that_cannot_become_opus_is_reported_and_sends_players_to_hls() {
     let mut inspector = inspect(&format!("{VIDEO} {AUDIO} -profile:a aac_main"), |timestamp| timestamp);
     inspector.conversions.webrtc_audio = media::Conversion::Impossible(proto::api::TranscodingProblem::Off);
-    let (health, media) = assess(&inspector, END, Vantage::Ingest).unwrap();
+    let (health, media) = assess(&inspector, END).unwrap();
     assert_eq!((codes(&health), media.audio, media.webrtc), (vec!["transcoding_unavailable"], true, false));
 }

@@ -13,14 +13,11 @@ use crate::{
     error::ApiError,
     pipeline::{
         stream::Stream,
-        upstream::{Claim, NoPush, Standby, Target, Transport},
+        upstream::{Claim, Standby, Target, Transport},
     },
 };
-use proto::{SessionId, TokenId, fleet::Placement, internal::EdgeSession, session::Role};
-use std::{
-    sync::{Arc, atomic::Ordering},
-    time::Duration,
-};
+use proto::{SessionId, TokenId, internal::EdgeSession, session::Role};
+use std::{sync::Arc, time::Duration};
 use tokio::time::Instant;
 
 /// Clients give up after 5 s.
@@ -136,7 +133,7 @@ pub struct Grant {
     pub(crate) request: SessionRequest,
     pub(crate) record: EdgeSession,
     pub(crate) bounds: Bounds,
-    /// Where a publisher or a relayed SRT viewer connects.
+    /// Where a publisher is pushed.
     pub(crate) target: Target,
     place: Place,
     token: TokenUse,
@@ -158,11 +155,6 @@ impl Grant {
     /// Set if the publisher must not be pushed to a node yet.
     pub(crate) const fn standby(&self) -> Option<Standby> {
         if let Place::Standby(standby) = self.place { Some(standby) } else { None }
-    }
-
-    /// For a viewer, the stream's placement.
-    pub(crate) fn placement(&self) -> Option<&Placement> {
-        if let Place::Viewer(placement) = &self.place { placement.as_deref() } else { None }
     }
 
     /// The node did not accept. Returns a grant for another attempt if that can help, and otherwise counts the refusal.
@@ -197,32 +189,22 @@ impl Grant {
         Ok(Self { record, target, place, may_retry: false, ..self })
     }
 
-    /// Opens the session of a viewer that no node knows.
-    pub(crate) fn open_viewer(self) -> Lease {
+    /// Opens the session of a viewer.
+    pub fn open_viewer(self) -> Lease {
         let lease = self.broker.lease(&self.stream, self.record.clone(), Role::Play, self.bounds, None);
         self.broker.cluster.replica.sessions.report_start(&lease.session);
         self.commit().spend();
         lease
     }
 
-    /// Opens a session that the caller relays to the node, which has accepted it.
-    pub async fn relay(self) -> Result<Lease, ApiError> {
-        self.open(None::<NoPush>).await
-    }
-
-    /// Opens a session that the node has accepted, or a standby. One without a `transport` is relayed.
-    pub(crate) async fn open<T: Transport + Send + 'static>(self, transport: Option<T>) -> Result<Lease, ApiError> {
+    /// Opens the session of a publisher that the node has accepted, or of a standby.
+    pub async fn open_publisher<T: Transport + Send + 'static>(self, transport: T) -> Result<Lease, ApiError> {
         let broker = self.broker.clone();
         let stream = self.stream.clone();
         let standby = self.standby();
-        let lease = broker.lease(&stream, self.record.clone(), self.request.role, self.bounds, None);
-        lease.session.relayed.store(transport.is_none(), Ordering::Relaxed);
+        let lease = broker.lease(&stream, self.record.clone(), Role::Publish, self.bounds, None);
         let opening = self.begin();
-        let session = lease.session.clone();
-        match session.role {
-            Role::Publish => broker.publisher(stream, session, standby).start(transport).await?,
-            Role::Play => stream.check(&session).await?,
-        }
+        broker.publisher(stream, lease.session.clone(), standby).start(transport).await?;
         opening.confirm().spend();
         Ok(lease)
     }

@@ -18,15 +18,14 @@ use proto::{
     limits::SeatClaim,
     session::Protocol,
 };
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 use tokio::sync::OwnedSemaphorePermit;
 
 /// A viewer who has left a failed edge may come before the standby of that edge's publisher has taken over.
 const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) enum Place {
-    /// A viewer, with the stream's placement if that is known.
-    Viewer(Option<Arc<Placement>>),
+    Viewer,
     Reserved(Claim, OwnedSemaphorePermit),
     Standby(Standby),
 }
@@ -69,14 +68,14 @@ impl Client<'_> {
                 home => drop(home?),
             }
             self.make_room(claim).await?;
-            return Ok((self.record(location(&placement)), Place::Viewer(Some(placement))));
+            return Ok((self.record(location(&placement)), Place::Viewer));
         }
         // A publisher that arrived during the outage is at the node that every edge chooses then.
         let home = cluster.nodes.provisional(stream, &cluster.replica);
         let home = home.map_err(|_| ApiError::Unavailable { dependency: "control-api" })?;
         self.make_room(claim).await?;
         cluster.metrics.degraded(Degraded::Ring);
-        Ok((self.record(home), Place::Viewer(None)))
+        Ok((self.record(home), Place::Viewer))
     }
 
     /// The seat comes first, so that those who wait for one do not count as load.
@@ -116,7 +115,7 @@ impl Client<'_> {
     }
 
     pub(super) async fn reserve(&self, turn: OwnedSemaphorePermit, failed: &[NodeId]) -> Placed {
-        let SessionRequest { protocol, client, takeover, backup, replaces, srt, .. } = *self.request;
+        let SessionRequest { protocol, client, takeover, backup, replaces, .. } = *self.request;
         let request = ReserveRequest {
             region: None,
             stream: self.request.stream.clone(),
@@ -129,7 +128,6 @@ impl Client<'_> {
             takeover,
             backup,
             replaces,
-            srt,
         };
         let reserved = Claim::reserve(&self.broker.cluster, request, failed).await;
         if matches!(reserved, Err(ApiError::Unavailable { .. })) {
@@ -139,11 +137,8 @@ impl Client<'_> {
         Ok((self.record(location(&claim.placement)), Place::Reserved(claim, turn)))
     }
 
-    /// Asks control-api for the stream's standby lease. The edge cannot hold a publisher that is relayed to a node.
+    /// Asks control-api for the stream's standby lease.
     async fn stand_by(&self) -> Option<(EdgeSession, Place)> {
-        if self.request.srt.is_some() {
-            return None;
-        }
         let cluster = &self.broker.cluster;
         let standby = Standby { backup: self.request.backup };
         // A session URL must name a node. Epoch 0 precedes every claim, so the takeover looks like a failover from there.

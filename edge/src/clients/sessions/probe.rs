@@ -1,9 +1,6 @@
 //! Shares a publisher's [`Inspector`] between the thread that receives its media and the task that reports its health.
 
-use media::{
-    Inspector,
-    health::{Vantage, assess},
-};
+use media::{Inspector, health::assess};
 use proto::api::{LiveMedia, StreamHealth};
 use std::{
     sync::{Mutex, OnceLock, PoisonError},
@@ -51,7 +48,7 @@ impl Probe {
         self.inspector.get().is_some()
     }
 
-    pub(super) fn assess(&self, vantage: Vantage) -> Option<(StreamHealth, LiveMedia)> {
-        self.with(|inspector, now| assess(inspector, now, vantage))
+    pub(super) fn assess(&self) -> Option<(StreamHealth, LiveMedia)> {
+        self.with(|inspector, now| assess(inspector, now))
     }
 }

@@ -10,7 +10,7 @@ use super::{
     traffic::{Activity, Traffic},
     usage::Metered,
 };
-use media::{health::Vantage, source::Instance};
+use media::source::Instance;
 use proto::{
     SessionId,
     api::HealthReport,
@@ -60,8 +60,6 @@ pub struct Session {
     /// A publisher that is held ready and not pushed to a node.
     pub(crate) standby: AtomicBool,
     pub(crate) redundancy: Redundancy,
-    /// An SRT connection that is relayed to one node, so it cannot fail over.
-    pub(crate) relayed: AtomicBool,
     /// A new RTMP pull needs a keyframe from this publisher. Only WHIP can request one.
     pub(crate) pull_opened: Notify,
     /// A drill wants this publisher's stream on another node.
@@ -89,7 +87,6 @@ impl Session {
             activity: Activity::default(),
             standby: AtomicBool::new(false),
             redundancy: Redundancy::default(),
-            relayed: AtomicBool::new(false),
             pull_opened: Notify::new(),
             move_requested: Notify::new(),
             polling: Polling::default(),
@@ -135,10 +132,6 @@ impl Session {
         }
     }
 
-    pub(crate) fn is_relayed(&self) -> bool {
-        self.relayed.load(Ordering::Relaxed)
-    }
-
     pub(crate) fn first_node(&self) -> Instance {
         Instance { node: self.record.node.clone(), service: self.record.service.clone() }
     }
@@ -153,7 +146,7 @@ impl Session {
         if !self.probe.is_started() || self.standby.load(Ordering::Relaxed) {
             return None;
         }
-        let (health, media) = self.probe.assess(if self.is_relayed() { Vantage::Node } else { Vantage::Ingest })?;
+        let (health, media) = self.probe.assess()?;
         Some(HealthReport { session: self.id(), health, media })
     }
 }

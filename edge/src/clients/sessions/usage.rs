@@ -74,7 +74,7 @@ impl Sums {
         let millis = advance(&metered.millis, age_ms);
         if !session.is_publisher() {
             // Several edges may serve an HLS viewer, and only one reports it. None reports a preview.
-            let millis = if session.is_owned() || session.is_relayed() { millis } else { 0 };
+            let millis = if session.is_owned() { millis } else { 0 };
             self.add(
                 &record.stream,
                 record.protocol.into(),

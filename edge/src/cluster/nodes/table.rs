@@ -10,7 +10,7 @@ use placement::{MEMBERS_MAX, Member, MemberState, Ring, RingError};
 use proto::{
     NodeId, ServiceId, StreamId,
     internal::ProposedNode,
-    node::{Membership, NodeAddresses, ProbeOutcome, SrtPort},
+    node::{Membership, NodeAddresses, ProbeOutcome},
     srs::api::Versions,
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -153,18 +153,8 @@ impl NodeTable {
 
     /// The nodes that do not respond to this edge, although the cluster uses them.
     pub fn unreachable(&self) -> Vec<NodeId> {
-        self.ids_where(Node::is_unreachable)
-    }
-
-    /// The nodes that cannot take an SRT caller of this kind.
-    pub fn unfit(&self, wanted: Option<SrtPort>) -> Vec<NodeId> {
-        let Some(wanted) = wanted else { return Vec::new() };
-        self.ids_where(|node| node.at.srt_port() != Some(wanted))
-    }
-
-    fn ids_where(&self, is_wanted: impl Fn(&Node) -> bool) -> Vec<NodeId> {
-        let wanted = self.nodes.iter().filter(|(_, node)| is_wanted(node));
-        wanted.map(|(id, _)| id.clone()).collect()
+        let unreachable = self.nodes.iter().filter(|(_, node)| node.is_unreachable());
+        unreachable.map(|(id, _)| id.clone()).collect()
     }
 
     /// Whether streams can stay on this instance: it is reachable, and is not evicting them.
@@ -191,11 +181,6 @@ impl NodeTable {
             return None;
         }
         Some(ProposedNode { node: id.clone(), service: node.service.clone()? })
-    }
-
-    /// Whether any node has a port for this kind of SRT caller.
-    pub fn has_srt_port(&self, wanted: SrtPort) -> bool {
-        self.nodes.values().any(|node| node.at.srt_port() == Some(wanted))
     }
 
     /// Whether the node is in the membership. Only members are reported to control-api.

@@ -104,7 +104,7 @@ impl Publishing {
         let (sender, commands) = mpsc::channel(1);
         let lost = push.as_ref().map(|push| push.lost.clone()).unwrap_or_default();
         let readmission = Readmission::new(&grant);
-        let lease = grant.open(Some(RtmpPush { commands: sender, lost })).await?;
+        let lease = grant.open_publisher(RtmpPush { commands: sender, lost }).await?;
         *lease.session.redundancy.overlaps.lock() = overlaps;
         let urgency = Some(stream.pacing().require(Pace::Node));
         Ok(Self { lease, connect, stream, feed, push, stands_in_from: None, readmission, commands, urgency, policy })

@@ -14,8 +14,7 @@ use actix::{
     WrapFuture as _,
 };
 use futures_util::stream::poll_fn;
-use kit::metrics::IntCounter;
-use proto::{SessionId, TokenId, fleet::Placement, session::EndReason};
+use proto::{TokenId, fleet::Placement, session::EndReason};
 use std::{
     cell::RefCell,
     rc::Rc,
@@ -129,7 +128,6 @@ impl StreamActor {
         if !matches!(update, Update::Live(placement) if self.streams.lookup.has_ended(placement)) {
             self.placement.update(self.started.elapsed(), update);
             self.share_snapshot();
-            self.end_stranded(update);
         }
     }
 
@@ -207,37 +205,16 @@ impl StreamActor {
         }));
     }
 
-    fn end_stranded(&self, update: &Update) {
-        let counter = &self.streams.metrics.nodes.sessions_lost;
-        let is_stranded = |session: &Session| session.is_relayed() && update.strands(&session.record);
-        for id in self.sessions_to_end("node lost", counter, is_stranded) {
-            self.replica().learn_closed(id);
-        }
-    }
-
     fn end_revoked(&self, is_revoked: impl Fn(TokenId) -> bool) {
-        let counter = &self.streams.metrics.nodes.expelled;
         let has_revoked_token = |session: &Session| session.record.credential.token().is_some_and(&is_revoked);
-        for id in self.sessions_to_end("token revoked", counter, has_revoked_token) {
-            self.replica().learn_ended(id, EndReason::Revoked);
+        let sessions = self.stream.sessions(has_revoked_token);
+        if sessions.is_empty() {
+            return;
         }
-    }
-
-    /// Selects sessions, and logs and counts their end.
-    fn sessions_to_end(&self, reason: &str, counter: &IntCounter, ends: impl Fn(&Session) -> bool) -> Vec<SessionId> {
-        let sessions = self.stream.sessions(ends);
-        if !sessions.is_empty() {
-            tracing::info!(stream.id = %self.stream.id(), sessions = sessions.len(), reason, "ending sessions");
-            counter.inc_by(sessions.len() as u64);
-        }
-        sessions.iter().map(|session| session.id()).collect()
-    }
-
-    /// The stream may have moved while the session was being opened.
-    fn check(&self, session: &Session) {
-        let placement = self.placement.placement().cloned().map(Update::Live);
-        if let Some(moved) = placement.filter(|update| update.strands(&session.record)) {
-            self.end_stranded(&moved);
+        tracing::info!(stream.id = %self.stream.id(), sessions = sessions.len(), reason = "token revoked", "ending sessions");
+        self.streams.metrics.nodes.expelled.inc_by(sessions.len() as u64);
+        for session in sessions {
+            self.replica().learn_ended(session.id(), EndReason::Revoked);
         }
     }
 }
@@ -270,10 +247,7 @@ impl StreamHandler<Command> for StreamActor {
             Command::StandIn(stand_in) => self.lifecycle.stand_in(self.started.elapsed(), stand_in),
             Command::Refresh => {}
             Command::Locate(responder) => self.waiters.push(responder),
-            Command::Check(session, responder) => {
-                self.check(&session);
-                done = Some(responder);
-            }
+            Command::Sync(responder) => done = Some(responder),
         }
         self.share_state(ctx);
         self.refresh(ctx);

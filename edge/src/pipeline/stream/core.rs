@@ -8,7 +8,7 @@ mod state;
 pub(super) use state::Lifecycle;
 pub(crate) use state::{Origin, Phase, StandIn, StreamState};
 
-use proto::{NodeId, ServiceId, SessionId, fleet::Placement, internal::EdgeSession};
+use proto::{NodeId, ServiceId, SessionId, fleet::Placement};
 use std::{sync::Arc, time::Duration};
 
 /// How long a placement is valid while cluster events arrive.
@@ -25,10 +25,9 @@ pub(super) enum Seen {
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Update {
     Live(Arc<Placement>),
-    /// The publisher of this epoch has gone. `left_node`: the stream will not return to the same node.
+    /// The publisher of this epoch has gone.
     Ended {
         epoch: u64,
-        left_node: bool,
     },
     /// This edge has ended a publisher's session.
     PublisherLeft(SessionId),
@@ -42,18 +41,6 @@ pub(crate) enum Update {
     EventBus {
         healthy: bool,
     },
-}
-
-impl Update {
-    /// Whether a session that is relayed to one node can no longer get the stream there.
-    pub(super) fn strands(&self, session: &EdgeSession) -> bool {
-        match self {
-            Self::Live(at) => session.epoch < at.epoch && (session.node != at.node || session.service != at.service),
-            Self::Ended { epoch, left_node } => *left_node && session.epoch <= *epoch,
-            Self::Node { node, service } => session.node == *node && Some(&session.service) != service.as_ref(),
-            Self::PublisherLeft(_) | Self::NodeUnreachable(_) | Self::EventBus { .. } => false,
-        }
-    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -104,7 +91,7 @@ impl PlacementCache {
                     self.entry = Some((Seen::Live(placement.clone()), now));
                 }
             }
-            Update::Ended { epoch, .. } => {
+            Update::Ended { epoch } => {
                 if current.is_some_and(|at| at.epoch <= *epoch) {
                     self.entry = Some((Seen::Absent, now));
                 }

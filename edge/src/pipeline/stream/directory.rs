@@ -4,7 +4,7 @@ use super::{Child, Lookup, Stream, actor::StreamActor, core::Update, handle::Com
 use crate::{cluster::nodes::StreamEvents, error::ApiError, metrics::Metrics};
 use actix::Arbiter;
 use parking_lot::RwLock;
-use proto::{NodeId, ServiceId, StreamId, event::Event, session::EndReason};
+use proto::{NodeId, ServiceId, StreamId, event::Event};
 use std::{
     collections::HashMap,
     hash::BuildHasher as _,
@@ -120,9 +120,8 @@ impl StreamEvents for Streams {
             Event::StreamLive { placement, .. } => {
                 self.update(&placement.stream, Update::Live(Arc::new(placement.clone())))
             }
-            Event::StreamEnded { stream, epoch, reason, .. } => {
-                let left_node = matches!(reason, EndReason::NodeLost | EndReason::StreamMoved);
-                self.update(stream, Update::Ended { epoch: *epoch, left_node });
+            Event::StreamEnded { stream, epoch, .. } => {
+                self.update(stream, Update::Ended { epoch: *epoch });
                 self.encoders_changed(stream);
             }
             Event::StreamChanged { stream, .. } => self.encoders_changed(stream),

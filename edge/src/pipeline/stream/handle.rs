@@ -47,7 +47,7 @@ pub(super) enum Command {
     /// The state has a new reader, or a publisher has connected.
     Refresh,
     Locate(Responder<Option<Seen>>),
-    Check(Arc<Session>, Responder<()>),
+    Sync(Responder<()>),
 }
 
 /// The actor's side of a request. It counts towards [`REQUESTS_MAX`] even after its caller has given up.
@@ -215,10 +215,9 @@ impl Stream {
         Membership { stream: self.clone(), session: session.clone() }
     }
 
-    /// Ends a relayed SRT session if the stream has left its node meanwhile. When this returns, the actor has also
-    /// applied all earlier updates.
-    pub(crate) async fn check(&self, session: &Arc<Session>) -> Result<(), ApiError> {
-        self.request(|done| Command::Check(session.clone(), done)).await
+    /// Returns when the actor has applied all earlier updates.
+    pub(crate) async fn sync(&self) -> Result<(), ApiError> {
+        self.request(Command::Sync).await
     }
 
     /// The matching sessions that have not ended.
@@ -227,11 +226,11 @@ impl Stream {
         sessions.values().filter(|session| wanted(session) && !session.ended.is_cancelled()).cloned().collect()
     }
 
-    /// If a publisher's media arrives at this edge, how its frames reach the buffer. WHIP needs the node's AAC, and relayed SRT is encrypted.
+    /// If a publisher's media arrives at this edge, how its frames reach the buffer. WHIP needs the node's AAC.
     pub(crate) fn ingest(&self, publisher: SessionId) -> Option<Origin> {
         let sessions = self.0.sessions.lock();
         let session = sessions.get(&publisher).filter(|it| !it.ended.is_cancelled() && it.is_connected())?;
-        let is_local = session.record.protocol != Protocol::Webrtc && !session.is_relayed();
+        let is_local = session.record.protocol != Protocol::Webrtc;
         Some(if is_local { Origin::Local } else { Origin::Node })
     }
 

@@ -99,15 +99,14 @@ impl World {
 
     async fn viewer(&self, record: EdgeSession) -> Arc<Session> {
         let session = self.replica.sessions.insert(Session::new(record, Role::Play));
-        session.relayed.store(session.record.protocol == Protocol::Srt, std::sync::atomic::Ordering::Relaxed);
         self.members.lock().unwrap().push(self.stream.join(&session));
-        self.stream.check(&session).await.unwrap();
+        self.stream.sync().await.unwrap();
         session
     }
 
     /// Which of these sessions the actor has ended, once it has handled all earlier commands.
     async fn ended<const N: usize>(&self, sessions: &[Arc<Session>; N]) -> [bool; N] {
-        self.stream.check(&sessions[0]).await.unwrap();
+        self.stream.sync().await.unwrap();
         sessions.each_ref().map(|session| session.ended.is_cancelled() && self.replica.closed(&session.id()))
     }
 }
@@ -168,17 +167,6 @@ async fn one_publisher_has_the_turn() {
     assert!(matches!(streams.get(&cam()).unwrap().publish_turn(), Err(ApiError::StreamBusy { .. })));
     drop(turn);
     assert!(streams.get(&cam()).unwrap().publish_turn().is_ok());
-}
-
-#[actix_web::test]
-async fn failover_ends_only_relayed_sessions_including_those_still_opening() {
-    let world = World::new(&[]);
-    let viewers = [world.viewer(record(1, Protocol::Webrtc)).await, world.viewer(record(2, Protocol::Srt)).await];
-    assert_eq!(world.ended(&viewers).await, [false, false]);
-    world.streams.node_changed(&"n1".parse().unwrap(), None);
-    world.streams.update(&cam(), Update::Live(placement("n2", 2)));
-    assert_eq!(world.ended(&viewers).await, [false, true]);
-    assert!(world.viewer(record(3, Protocol::Srt)).await.ended.is_cancelled());
 }
 
 #[actix_web::test]

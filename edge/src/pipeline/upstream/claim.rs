@@ -41,7 +41,7 @@ impl Claim {
     ) -> Result<Self, ApiError> {
         let stream = request.stream.clone();
         request.region.clone_from(&cluster.nodes.region);
-        request.nodes = cluster.nodes.proposed(&stream, &cluster.replica, request.srt).map_err(|refusal| {
+        request.nodes = cluster.nodes.proposed(&stream, &cluster.replica).map_err(|refusal| {
             tracing::warn!(stream.id = %stream, %refusal, "no media node for a new publisher: {refusal}");
             ApiError::NodeUnavailable
         })?;

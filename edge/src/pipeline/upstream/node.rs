@@ -4,7 +4,7 @@ mod pull;
 mod push;
 mod receiver;
 
-pub(crate) use pull::{current_buffer, inspect, serve_frames, serve_pace, source};
+pub(crate) use pull::{current_buffer, serve_frames, serve_pace, source};
 pub(crate) use push::{Command as PushCommand, Reconnect, RtmpPush};
 
 use crate::{

@@ -29,11 +29,11 @@ pub(crate) struct Publisher {
 }
 
 impl Publisher {
-    /// Hands the publisher to its stream's actor. `transport` takes its media to its node, unless its listener relays that.
-    pub(crate) async fn start<T: Transport + Send + 'static>(self, transport: Option<T>) -> Result<(), ApiError> {
+    /// Hands the publisher to its stream's actor. `transport` takes its media to its node.
+    pub(crate) async fn start<T: Transport + Send + 'static>(self, transport: T) -> Result<(), ApiError> {
         let Self { upstream, stream, session, standby, on_air } = self;
         session.standby.store(standby.is_some(), Ordering::Relaxed);
-        stream.check(&session).await?;
+        stream.sync().await?;
         stream.clone().spawn(async move || {
             let task = Task { upstream, stream, session, standby, on_air, silence: RefCell::default() };
             tokio::select! {
@@ -57,11 +57,7 @@ pub(super) struct Task {
 
 impl Task {
     /// Runs until the session ends.
-    async fn publish(&self, transport: Option<impl Transport>) {
-        let Some(transport) = transport else {
-            self.session.ended.run_until_cancelled(self.stay_on_air()).await;
-            return;
-        };
+    async fn publish(&self, transport: impl Transport) {
         let mut push = Push::new(&self.upstream, &self.session, transport);
         if let Some(standby) = self.standby {
             Box::pin(self.stand_by(standby, &mut push)).await;

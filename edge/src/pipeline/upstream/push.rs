@@ -117,7 +117,7 @@ impl<T> Route for Push<'_, T> {
         let cluster = &self.upstream.cluster;
         let stream = &self.session.record.stream;
         let successor = cluster.nodes.look(|table| table.successor(stream, &self.instance.node));
-        let others = cluster.nodes.proposed(stream, &cluster.replica, None).unwrap_or_default();
+        let others = cluster.nodes.proposed(stream, &cluster.replica).unwrap_or_default();
         successor.into_iter().chain(others).filter(|node| self.keeps(node)).collect()
     }
 }

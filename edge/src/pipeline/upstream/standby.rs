@@ -277,7 +277,6 @@ impl Task {
             takeover: false,
             backup: standby.backup,
             replaces,
-            srt: None,
         };
         let claim = Claim::reserve(cluster, request, failed.as_slice()).await?;
         // Only control-api can remove the previous publisher from its node.

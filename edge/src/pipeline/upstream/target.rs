@@ -17,7 +17,7 @@ use tokio::time::Instant;
 const PULL_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Clone)]
-pub(crate) struct Target {
+pub struct Target {
     pub(crate) instance: Instance,
     pub(crate) address: NodeAddress,
     pub(crate) stream: StreamId,
@@ -32,6 +32,8 @@ pub(crate) struct Target {
     /// When the node must have accepted.
     pub(crate) deadline: Instant,
 }
+
+proto::debug_fields!(Target { instance, stream });
 
 impl Target {
     /// For a client's session, at the node and epoch in `record`. The node's hook learns `credential` from the ticket.

@@ -1,7 +1,7 @@
-//! Relays one caller's datagrams to its backend and back, as the caller's state machine decides.
+//! Relays one caller's datagrams to libsrt and back, as the caller's state machine decides.
 //!
 //! One thread owns the caller. That thread's loop and the caller's task both advance the machine.
-//! In names here, "node" stands for either backend: libsrt on loopback, or a media node.
+//! In names here, "node" stands for the backend, which is the edge's libsrt listener on loopback.
 
 use super::{
     drops::DropReason,
@@ -9,10 +9,7 @@ use super::{
     shard::Shard,
     socket::{Socket, Train},
 };
-use crate::{
-    clients::sessions::Lease,
-    pipeline::pace::{Pace, Pacing},
-};
+use crate::pipeline::pace::{Pace, Pacing};
 use proto::{
     session::Role,
     wire::srt::{
@@ -43,7 +40,7 @@ impl Side {
     }
 }
 
-/// A socket that only the backend sends to: libsrt, or a node.
+/// A socket that only the backend sends to.
 pub(super) struct Upstream {
     pub(super) socket: Socket,
     pub(super) node: SocketAddr,
@@ -55,9 +52,7 @@ pub(super) struct Caller {
     local: Option<IpAddr>,
     session: RefCell<Session>,
     upstream: RefCell<Option<Rc<Upstream>>>,
-    /// The session of a caller that is relayed to a node. What passes is counted in it.
-    pub(super) lease: RefCell<Option<Lease>>,
-    /// Set for a publisher whose connection ends at this edge.
+    /// Set for a publisher.
     pub(super) pacing: RefCell<Option<Pacing>>,
     /// What the caller's task has to act on.
     pub(super) events: RefCell<Vec<Output>>,
@@ -79,7 +74,6 @@ impl Caller {
             local,
             session: RefCell::new(session),
             upstream: RefCell::default(),
-            lease: RefCell::default(),
             pacing: RefCell::default(),
             events: RefCell::default(),
             wake: Notify::new(),
@@ -188,24 +182,11 @@ impl Caller {
             return;
         }
         let count = bytes.len().div_ceil(stride);
-        let length = u64::try_from(bytes.len()).unwrap_or(u64::MAX);
-        let lease = self.lease.borrow();
         match side {
-            Side::Caller => {
-                self.to_node(shard, bytes, stride, count);
-                if let Some(lease) = &*lease {
-                    lease.session.traffic.received(length);
-                    if bytes.chunks(stride).any(is_data) {
-                        lease.session.activity.media_received();
-                    }
-                }
-            }
+            Side::Caller => self.to_node(shard, bytes, stride, count),
             Side::Node => {
                 let loss = shard.socket.send(self.from, self.local, bytes, stride);
                 shard.metrics.to_caller.passed(count, loss.packets);
-                if let Some(lease) = &*lease {
-                    lease.session.traffic.sent(length);
-                }
             }
         }
     }
@@ -244,9 +225,4 @@ impl Caller {
             }
         }
     }
-}
-
-/// Control packets, such as keepalives, have the first bit set.
-fn is_data(packet: &[u8]) -> bool {
-    packet.first().is_some_and(|first| first & 0x80 == 0)
 }

@@ -19,7 +19,7 @@ proto::labels! {
 kit::metrics! {
     pub struct DropMetrics {
         dropped: IntCounterVec("keystone_edge_srt_dropped_total", ["reason"],
-            "SRT datagrams of callers and media nodes that were not forwarded, by reason."),
+            "SRT datagrams of callers and libsrt that were not forwarded, by reason."),
     }
 }
 

@@ -1,11 +1,7 @@
 //! Opens the session of an admitted SRT caller, and starts the task that publishes or plays for it.
 
 use super::{feed::Writer, libsrt::Socket, publisher::SrtEncoder, shard::Shared, viewer::Viewer};
-use crate::{
-    clients::{broker::Grant, sessions::Lease},
-    error::ApiError,
-    pipeline::ingest::Publishing,
-};
+use crate::{clients::broker::Grant, error::ApiError, pipeline::ingest::Publishing};
 use proto::{
     session::Role,
     wire::{
@@ -23,20 +19,6 @@ pub(super) struct Handle {
     pub(super) disconnect: oneshot::Sender<Ended>,
     /// Cancelled when the task has ended the session.
     pub(super) ended: CancellationToken,
-}
-
-/// Opens the session of a caller that is relayed to its node. The health of a publisher is measured there.
-pub(super) async fn relay(grant: Grant) -> Result<Lease, ApiError> {
-    let cluster = grant.broker.cluster.clone();
-    let stream = grant.stream.clone();
-    let lease = grant.relay().await?;
-    if lease.session.is_publisher() {
-        let session = lease.session.clone();
-        stream.spawn(async move || {
-            session.ended.run_until_cancelled(crate::pipeline::upstream::node::inspect(&cluster, &session)).await;
-        });
-    }
-    Ok(lease)
 }
 
 /// Opens the session, and starts its task on this thread.

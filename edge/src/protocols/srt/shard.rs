@@ -26,7 +26,7 @@ pub(super) struct Shard {
     pub(super) socket: Socket,
     pub(super) metrics: SrtMetrics,
     pub(super) drops: DropMetrics,
-    /// The receive buffer for datagrams from backends: libsrt, or nodes.
+    /// The receive buffer for datagrams from libsrt.
     pub(super) room: RefCell<Room>,
     /// Reused by every step of a session.
     pub(super) outputs: RefCell<Vec<Output>>,

@@ -199,7 +199,7 @@ impl Signaling {
             let connection = names.map(|names| Connection { instance, stream, names, lost });
             let standby = connection.is_none().then_some(Standby { backup });
             let push = WebrtcPush { webrtc: webrtc.clone(), session: session.clone(), tracks, connection };
-            let started = self.broker.publisher(actor, session.clone(), standby).start(Some(push)).await;
+            let started = self.broker.publisher(actor, session.clone(), standby).start(push).await;
             started.inspect_err(|_| webrtc.gateway.cut(&session))?;
         }
         Ok(session)

@@ -1,4 +1,4 @@
-//! An SRT caller as far as a relay sees one: handshakes as libsrt writes them, and datagrams of media that say who they are for.
+//! An SRT caller as far as the edge's port sees one: handshakes as libsrt writes them, and datagrams of media that say who they are for.
 
 use proto::wire::srt::{Handshake, Kind, Packet};
 use std::{net::SocketAddr, time::Duration};
@@ -77,7 +77,8 @@ impl Caller {
     pub(crate) async fn new(edge: SocketAddr) -> Self {
         let udp = UdpSocket::bind("127.0.0.1:0").await.unwrap();
         udp.connect(edge).await.unwrap();
-        Self { udp, id: u32::from_be_bytes(kit::random::bytes()) | 1 }
+        // libsrt reserves the two highest bits.
+        Self { udp, id: (u32::from_be_bytes(kit::random::bytes()) >> 2) | 1 }
     }
 
     /// One datagram, if one comes within a moment.
@@ -132,16 +133,6 @@ impl Open {
 
     pub(crate) async fn shutdown(&self) {
         self.caller.udp.send(&proto::wire::srt::shutdown(self.server, 0)).await.unwrap();
-    }
-
-    /// Media of the next datagram that has some.
-    pub(crate) async fn media(&self) -> Vec<u8> {
-        loop {
-            let datagram = self.caller.hear(WITHIN).await.expect("something comes");
-            if matches!(Packet::read(&datagram), Ok(Packet::Data { destination }) if destination == self.caller.id) {
-                return datagram[16..].to_vec();
-            }
-        }
     }
 
     /// Whether it is told within a second that it is over.

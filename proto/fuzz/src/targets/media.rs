@@ -10,7 +10,7 @@ use media::{
         flv::{self, Tag},
         mpegts, wire,
     },
-    health::{Vantage, assess},
+    health::assess,
     rtp,
     transcode::{Input, Job},
 };
@@ -31,7 +31,7 @@ pub(crate) fn inspect(mut data: &[u8]) {
             by_rtp.rtp(now, track, timestamp, body);
         }
     }
-    any((assess(&by_flv, Duration::MAX, Vantage::Ingest), assess(&by_rtp, now, Vantage::Node)));
+    any((assess(&by_flv, Duration::MAX), assess(&by_rtp, now)));
 }
 
 /// Reads the input as FLV tags, and each tag's body also as an RTP payload. A tag of type 0 switches the source. Timestamps never decrease.

@@ -3,7 +3,7 @@
 use super::any;
 use proto::session::Role;
 use proto::wire::srt::{
-    Handshake, Packet, StreamRequest, canonical, conclude,
+    Handshake, Packet, StreamRequest, conclude,
     session::{Input, Output, Session},
 };
 use std::time::Duration;
@@ -31,9 +31,7 @@ pub(crate) fn handshake(data: &[u8]) {
 /// A stream id.
 pub(crate) fn stream_id(data: &[u8]) {
     let Ok(text) = std::str::from_utf8(data) else { return };
-    let Ok(read) = StreamRequest::parse(text) else { return };
-    let again = StreamRequest::parse(&canonical(&read.stream, read.role, "T")).expect("a canonical one reads");
-    assert_eq!((again.stream, again.role), (read.stream, read.role));
+    any(StreamRequest::parse(text));
 }
 
 /// A whole session: a conclusion, then datagrams from both sides. Each starts with a byte for sender and length.

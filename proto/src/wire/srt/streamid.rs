@@ -1,4 +1,4 @@
-//! Parses a caller's stream id, and writes the one that replaces it.
+//! Parses a caller's stream id.
 //!
 //! Accepted: `#!::r=live/ID`, `#!::h=live/ID` (or `h=HOST/live/ID`), with `m=publish` or `m=request` and the credential
 //! under `token`, `key` or `secret`; the same after a `?` in the resource; and plain `live/ID` or `ID` with an optional
@@ -10,7 +10,6 @@ use crate::{
     ids::{IdError, StreamId},
     session::Role,
     stream_key::StreamKey,
-    ticket,
     wire::pasted,
 };
 use std::num::{NonZeroU8, NonZeroU16};
@@ -199,18 +198,9 @@ fn mode(value: &str) -> Result<Role, StreamIdError> {
     }
 }
 
-/// The stream id that SRS gets: nothing of the caller's own text, and no `=` inside a value, where SRS would split it.
-pub fn canonical(stream: &StreamId, role: Role, ticket: &str) -> String {
-    let mode = match role {
-        Role::Publish => "publish",
-        Role::Play => "request",
-    };
-    format!("{STANDARD}r={APP}/{stream},m={mode},{}={ticket}", ticket::PARAM)
-}
-
 #[cfg(test)]
 mod tests {
-    use super::{super::STREAM_ID_LEN_MAX, *};
+    use super::*;
     use proptest::prelude::*;
 
     fn parse(text: &str) -> Result<(String, Role, Option<String>, bool), StreamIdError> {
@@ -286,13 +276,6 @@ mod tests {
         assert!(!format!("{request:?}").contains("hunter2"));
     }
 
-    #[test]
-    fn the_longest_canonical_id_fits() {
-        let stream = StreamId::parse(&"s".repeat(StreamId::LEN_MAX)).unwrap();
-        let text = canonical(&stream, Role::Publish, &"t".repeat(ticket::TICKET_LEN_MAX));
-        assert!(text.len() <= STREAM_ID_LEN_MAX, "{}", text.len());
-    }
-
     proptest! {
         #[test]
         fn parsing_never_panics(text: String) {
@@ -300,15 +283,5 @@ mod tests {
             drop(StreamRequest::parse(&format!("#!::{text}")));
         }
 
-        #[test]
-        fn a_canonical_id_reads_back(id in "[A-Za-z0-9_-]{1,64}", ticket in "[A-Za-z0-9_-]{1,200}", publish: bool) {
-            let stream = StreamId::parse(&id).unwrap();
-            let role = if publish { Role::Publish } else { Role::Play };
-            let text = canonical(&stream, role, &ticket);
-            let got = StreamRequest::parse(&text).unwrap();
-            prop_assert_eq!((got.stream, got.role, got.credential), (stream, role, None));
-            let end = format!(",kst={ticket}");
-            prop_assert!(text.ends_with(&end));
-        }
     }
 }

@@ -33,7 +33,6 @@ pub(super) async fn publish(sim: &Sim, like: &Publisher, takeover: bool) -> Opti
         takeover,
         backup: like.backup,
         replaces: None,
-        srt: None,
     };
     accept(sim, e, request);
     let update = |change: fn(&mut Ingest, u64)| {

@@ -4,7 +4,6 @@ use crate::{
     support::{PATIENCE, SHORT_RECONNECT_WINDOW, Up},
 };
 use proto::stream::Visibility;
-use supervisor::plan::Options;
 
 #[tokio::test]
 async fn rtmp_hls_and_http_flv() {
@@ -44,14 +43,6 @@ async fn srt_publishers_and_players() {
 async fn encrypted_srt() {
     let up = Up::start_default(&[("EDGE_SRT_PASSPHRASE", srt::PASSPHRASE)]).await;
     tokio::join!(Box::pin(srt::own_passphrase(&up)), Box::pin(outputs::restreams_by_encrypted_srt(&up)));
-    up.stop().await;
-}
-
-#[tokio::test]
-async fn relayed_srt_with_real_srs() {
-    let encrypted = |options| Options { srt_passphrase: Some(srt::PASSPHRASE.to_owned()), ..options };
-    let Some(up) = Up::start_srs_with("relayed_srt_with_real_srs", encrypted).await else { return };
-    Box::pin(srt::relayed(&up)).await;
     up.stop().await;
 }
 

@@ -22,7 +22,7 @@ use trials::link::{Conditions, Link, Relay};
 
 /// Pictures that a player counts.
 const FRAMES: usize = 50;
-/// Of the edges or nodes of an encrypted cluster.
+/// Of the edges of an encrypted cluster.
 pub(crate) const PASSPHRASE: &str = "a-passphrase-of-the-test";
 
 pub(crate) fn edge(up: &Up, i: u16) -> SocketAddr {
@@ -194,22 +194,6 @@ async fn health(up: &Up, stream: &StreamId) -> Value {
         (health["status"] != "pending" && health["status"] != "offline").then_some(health)
     })
     .await
-}
-
-/// Only the nodes have [`PASSPHRASE`].
-pub(crate) async fn relayed(up: &Up) {
-    let (id, key) = fresh(up, Visibility::Public).await;
-    let publishing = format!("#!::r=live/{id},m=publish,token={key}");
-    assert_eq!(reason(edge(up, 0), &publishing).await, 11, "every node wants a passphrase");
-    let query = format!("passphrase={PASSPHRASE}&pbkeylen=16&");
-    let wrong =
-        publish(&url(edge(up, 0), "passphrase=quite-another-one&", &publishing)).wait_with_output().await.unwrap();
-    assert!(!wrong.status.success(), "the node refuses it");
-    let mut publisher = publish(&url(edge(up, 0), &query, &publishing));
-    let live = eventually("the stream is live", async || up.user.stream(&id).await.ok()?.live).await;
-    assert_eq!(live.protocol, Protocol::Srt);
-    plays(&url(edge(up, 1), &query, &format!("#!::r=live/{id},m=request"))).await;
-    publisher.kill().await.unwrap();
 }
 
 /// ffmpeg with a moving picture and a tone, in real time, until it is ended.

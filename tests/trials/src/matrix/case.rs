@@ -108,8 +108,6 @@ pub(crate) enum Setting {
     Shared,
     /// The shared cluster, with no other case running.
     Alone,
-    /// Only the nodes have an SRT passphrase, so the edges relay encrypted callers to them. This is deprecated.
-    Relayed,
     /// A cluster whose nodes may be killed, with no other case running.
     Expendable,
 }

@@ -69,10 +69,6 @@ fn publishers() -> Vec<Case> {
         srt("gstreamer", "GStreamer").publisher(Publisher::Gstreamer),
         srt("live-transmit", "srt-live-transmit").publisher(Publisher::SrtLiveTransmit),
         srt("encrypted", "FFmpeg with the stream's passphrase").credential(Credential::WithPassphrase),
-        // The edge cannot smooth batched audio that it only relays.
-        srt("relayed", "FFmpeg with the nodes' passphrase and `-pes_payload_size 0`")
-            .publisher(Publisher::Ffmpeg("-pes_payload_size 0"))
-            .setting(Setting::Relayed),
         whip("whip", "str0m"),
         browser("whip-browser", "Chromium", BrowserVideo::H264),
         browser("whip-vp8", "Chromium with VP8 only", BrowserVideo::Vp8).warns(&["unsupported_video_codec"]),

@@ -3,7 +3,7 @@
 use super::{
     EdgeAddress,
     browser::Browser,
-    case::{BrowserVideo, Case, Credential, Output, PageMode, Publisher, Setting},
+    case::{BrowserVideo, Case, Credential, Output, PageMode, Publisher},
     edge_address, ffmpeg,
 };
 use crate::trial;
@@ -22,7 +22,7 @@ use std::{
 use supervisor::{api::Api, cluster::Cluster};
 use tokio::{process::Command, sync::Mutex, time::Instant};
 
-pub(crate) const SRT_PASSPHRASE: &str = "keystone-matrix-passphrase";
+const SRT_PASSPHRASE: &str = "keystone-matrix-passphrase";
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
 /// An access token is valid for 15 minutes, most of which the longest case needs.
 const SIGN_IN_INTERVAL: Duration = Duration::from_secs(60);
@@ -159,7 +159,7 @@ impl<'a> Stream<'a> {
     }
 
     pub(crate) fn srt_url(&self, edge: &EdgeAddress) -> String {
-        let encrypted = self.case.setting == Setting::Relayed || self.case.credential == Credential::WithPassphrase;
+        let encrypted = self.case.credential == Credential::WithPassphrase;
         let secret = if encrypted { format!("&passphrase={SRT_PASSPHRASE}&pbkeylen=16") } else { String::new() };
         format!("srt://{}?mode=caller{secret}", edge.srt)
     }

@@ -161,8 +161,6 @@ export const admin: typeof english = {
     idHint: "server_id von SRS; Buchstaben, Ziffern, - und _",
     api: "HTTP-API",
     httpServer: "HTTP-Server",
-    srtCallers: "SRT-Verbindungen",
-    encrypted: "verschlüsselt (Passphrase in SRS, veraltet)",
     weightHint: "Anteil an den Streams",
     addresses: "Lass Adressen leer, um die aus seinem Heartbeat zu verwenden.",
     more: "Zone, Limits, Hooks",

@@ -29,8 +29,6 @@ export const warnings: typeof english = {
       remedy: "Sende progressives Video in 4:2:0 mit 8 Bit (OBS: Farbformat NV12; ffmpeg: -pix_fmt yuv420p).",
     },
     unsupported_audio_codec: { message: "Der Audiocodec wird nicht unterstützt.", remedy: useAac },
-    no_playable_video: { message: "Es kommt kein abspielbares Video an.", remedy: useH264 },
-    no_playable_audio: { message: "Es kommt kein abspielbarer Ton an.", remedy: useAac },
     no_video: { message: "Der Stream hat kein Video.", remedy: checkSources },
     no_audio: { message: "Der Stream hat keinen Ton.", remedy: checkSources },
     track_stopped: { message: "Der Encoder sendet nur noch Bild oder nur noch Ton.", remedy: checkSources },

@@ -165,8 +165,6 @@ export const admin = {
     idHint: "SRS's server_id; letters, digits, - and _",
     api: "HTTP API",
     httpServer: "HTTP server",
-    srtCallers: "SRT callers",
-    encrypted: "encrypted (passphrase in SRS, deprecated)",
     weightHint: "share of streams",
     addresses: "Leave addresses empty to use those in its heartbeat.",
     more: "Zone, limits, hooks",

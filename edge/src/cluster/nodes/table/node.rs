@@ -163,7 +163,6 @@ fn addresses(upstream: &Upstream) -> NodeAddresses {
         rtmp: upstream.address("rtmp", 1935),
         srt: upstream.address("srt", 10080),
         rtc: upstream.address("rtc", 8000),
-        srt_encrypted: upstream.srt_encrypted,
     }
 }
 

@@ -16,7 +16,6 @@ fn upstream(port: u16, id: Option<&str>) -> Upstream {
         weight: 1,
         zone: None,
         region: None,
-        srt_encrypted: false,
         endpoints: BTreeMap::new(),
     }
 }

@@ -35,7 +35,7 @@ pub(crate) enum Origin {
 
 /// A standby that control-api has told to take over. Its edge supplies the other edges while the claim and the node change hands.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct StandIn {
+pub struct StandIn {
     /// The placement that it expects to get.
     pub(crate) placement: Placement,
     pub(crate) replaces: SessionId,
@@ -165,7 +165,7 @@ mod tests {
             ..Placement::clone(&placement("n1", epoch))
         };
         let live = |session, epoch| Update::Live(at(session, epoch).into());
-        let ended = |epoch| Update::Ended { epoch, left_node: false };
+        let ended = |epoch| Update::Ended { epoch };
         for (updates, seconds, expected) in [
             (vec![ended(1)], 1, Some(at(2, 2))),
             (vec![live(1, 2)], 1, Some(at(2, 2))),
@@ -220,7 +220,7 @@ mod tests {
         assert_eq!(phase(&cache, 0, None, None), Phase::Unknown);
         cache.update(seconds(0), &Update::Live(placement("n1", 1)));
         assert_eq!(phase(&cache, 0, None, None), Phase::Live);
-        cache.update(seconds(100), &Update::Ended { epoch: 1, left_node: false });
+        cache.update(seconds(100), &Update::Ended { epoch: 1 });
         assert_eq!(phase(&cache, 100, None, None), Phase::Interrupted);
         assert_eq!(phase(&cache, 101, Some(0), None), Phase::Ended);
         assert_eq!(phase(&cache, 129, None, None), Phase::Interrupted);

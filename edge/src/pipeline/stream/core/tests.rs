@@ -1,6 +1,6 @@
 use super::*;
 use crate::clients::sessions::tests::record;
-use proto::session::Protocol;
+use proto::{internal::EdgeSession, session::Protocol};
 
 fn at(seconds: u64) -> Duration {
     Duration::from_secs(seconds)
@@ -36,7 +36,7 @@ fn after(updates: &[Update]) -> Option<(Seen, Duration)> {
 fn older_epochs_and_other_nodes_change_nothing() {
     let unrelated = [
         Update::Live(placement("n2", 4)),
-        Update::Ended { epoch: 4, left_node: true },
+        Update::Ended { epoch: 4 },
         Update::PublisherLeft(SessionId::from_bytes([1; 16])),
         node("n1", Some("run1")),
         node("n2", None),
@@ -47,7 +47,7 @@ fn older_epochs_and_other_nodes_change_nothing() {
 
 #[test]
 fn absence_is_cached_for_a_second() {
-    for end in [Update::Ended { epoch: 5, left_node: false }, Update::PublisherLeft(placement("n1", 5).session)] {
+    for end in [Update::Ended { epoch: 5 }, Update::PublisherLeft(placement("n1", 5).session)] {
         assert_eq!(after(&[end]), Some((Seen::Absent, at(11))));
     }
 }
@@ -71,23 +71,5 @@ fn outdated_and_failed_lookups_keep_the_placement() {
         cache.finish_lookup(at(1), absent);
         assert_eq!(cache.placement().is_some(), expected);
         assert!(cache.start_lookup());
-    }
-}
-
-#[test]
-fn relayed_session_outlives_its_publisher_but_not_its_node() {
-    let cases = [
-        (Update::Live(placement("n1", 2)), false),
-        (Update::Live(placement("n2", 2)), true),
-        (Update::Ended { epoch: 1, left_node: false }, false),
-        (Update::Ended { epoch: 0, left_node: true }, false),
-        (Update::Ended { epoch: 1, left_node: true }, true),
-        (node("n1", Some("run1")), false),
-        (node("n1", Some("run2")), true),
-        (node("n1", None), true),
-        (node("n2", None), false),
-    ];
-    for (update, expected) in cases {
-        assert_eq!(update.strands(&record(1, Protocol::Srt)), expected, "{update:?}");
     }
 }

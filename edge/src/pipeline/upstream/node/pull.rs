@@ -2,13 +2,12 @@
 
 use super::receiver::Receiver;
 use crate::{
-    clients::sessions::Session,
     cluster::Cluster,
     pipeline::{
         buffer::{BufferReader, PullClaim, SharedBuffer, StreamBuffer},
         stream::{Child, Demand, Held, LINGER, Origin, Stream, StreamState},
         subscription::{Feed, PeerTrack, Subscriber, Subscription},
-        upstream::{Pull, Target, Upstream},
+        upstream::{Pull, Upstream},
     },
 };
 use futures_util::{FutureExt as _, StreamExt as _, stream};
@@ -17,8 +16,6 @@ use proto::session::Protocol;
 use std::{sync::Arc, time::Duration};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
-
-const INSPECT_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The stream's buffer. It receives the current publisher's frames while the demand is held.
 pub(crate) fn current_buffer(upstream: &Arc<Upstream>, stream: &Stream) -> (Arc<SharedBuffer>, Demand) {
@@ -163,24 +160,5 @@ async fn require_pace(cluster: &Cluster, stream: &Stream) {
             }
             Err(error) => tracing::debug!(stream.id = %at.stream, %error, "the publisher's edge may push in batches"),
         }
-    }
-}
-
-/// Feeds the probe of a relayed SRT publisher from its node, because the edge cannot decrypt it. Never returns.
-pub(crate) async fn inspect(cluster: &Cluster, session: &Session) {
-    let stream = &session.record.stream;
-    let node = session.first_node();
-    let open = async || Target::for_pull(cluster, stream, &node, Protocol::Rtmp)?.play_rtmp().await;
-    loop {
-        match open().await {
-            Ok(mut connection) => {
-                session.probe.start();
-                while let Some(frame) = connection.next_frame().await {
-                    session.probe.with(|inspector, now| inspector.push(now, &frame));
-                }
-            }
-            Err(error) => tracing::warn!(stream.id = %stream, %error, "cannot pull an SRT stream to inspect it"),
-        }
-        tokio::time::sleep(INSPECT_RETRY_INTERVAL).await;
     }
 }
