@@ -94,6 +94,7 @@ impl LoneEdge {
             ("EDGE_RTC_LISTEN", media.to_string()),
             ("CONTROL_API_URL", format!("http://{}", serve_health().await?)),
             ("EDGE_RATE_LIMIT", "off".to_owned()),
+            ("EDGE_VIEWER_RATE_LIMIT", "off".to_owned()),
             ("RUST_LOG", "error".to_owned()),
         ];
         env.extend(settings.iter().map(|(name, value)| (*name, (*value).to_owned())));

@@ -152,8 +152,6 @@ kit::problems! {
         EdgeNotFound = NOT_FOUND "edge-not-found" "Edge not found",
         #[error("no other edge is ready to take over; start one first")]
         LastEdge = CONFLICT "last-edge" "Last edge",
-        #[error("an edge of version 0.1 cannot be drained through the API; stop its process instead")]
-        EdgeTooOld = CONFLICT "edge-too-old" "Edge is too old",
         /// The session does not exist, is hidden from the caller, or ended more than 10 minutes ago.
         #[error("there is no such session")]
         SessionNotFound = NOT_FOUND "session-not-found" "Session not found",

@@ -1,7 +1,5 @@
 //! The metrics of one service: registered once, and listed for docs/metrics.md.
 
-mod aliases;
-
 pub use prometheus::{Gauge, GaugeVec, Histogram, HistogramVec, IntCounter, IntCounterVec, IntGauge, IntGaugeVec};
 
 use parking_lot::Mutex;
@@ -151,7 +149,7 @@ impl MetricRegistry {
     /// Everything in Prometheus's text format.
     pub fn text(&self) -> String {
         let mut out = String::new();
-        if let Err(error) = TextEncoder::new().encode_utf8(&aliases::with_aliases(self.registry.gather()), &mut out) {
+        if let Err(error) = TextEncoder::new().encode_utf8(&self.registry.gather(), &mut out) {
             tracing::error!(%error, "metrics cannot be written");
         }
         out

@@ -20,7 +20,7 @@ pub struct Placement {
     pub protocol: Protocol,
     /// Unix milliseconds of the publish hook.
     pub since_ms: u64,
-    /// The edge that admitted the publisher. Absent for one that is connected straight to its node, and from a control-api of 0.2.
+    /// The edge that admitted the publisher. Absent for one that is connected straight to its node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub edge: Option<EdgeId>,
 }
@@ -54,9 +54,6 @@ pub struct ControlInfo {
     pub version: String,
     /// Its last heartbeat, in Unix milliseconds.
     pub seen_at_ms: u64,
-    /// The newest ticket version that it supports; 0 if it does not report one.
-    #[serde(default)]
-    pub newest_ticket: u8,
 }
 
 /// How long the entry of a control-api or edge stays valid. Entries are renewed every 3 s.
@@ -85,7 +82,7 @@ pub struct EdgeLoad {
     /// Viewers that it admitted and that still watch, by any protocol. A draining edge leaves out HLS.
     #[serde(default)]
     pub viewers: u64,
-    /// What it sends to viewers of live streams, in kbit/s over the last 10 s. Edges of version 0.2 do not report it.
+    /// What it sends to viewers of live streams, in kbit/s over the last 10 s.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kbps_out: Option<u64>,
     /// Its CPU, bandwidth or network link as a share of the limit, whichever is highest. Near 100, new viewers are turned away.
@@ -94,10 +91,10 @@ pub struct EdgeLoad {
     /// Its network link has no room for another viewer, so it refuses new ones.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub link_full: bool,
-    /// The receive buffer size of its public UDP sockets. Edges before 0.4 do not report it.
+    /// The receive buffer size of its public UDP sockets.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub receive_buffer_bytes: Option<u64>,
-    /// Those of `viewers` who watch by HLS. Edges before 0.5 do not report it.
+    /// Those of `viewers` who watch by HLS.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hls_viewers: Option<u64>,
 }
@@ -113,7 +110,7 @@ pub struct TranscodingCapacity {
 /// A job's part of an edge's transcoding budget.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct TranscodingJob {
-    /// Absent for a job from an edge of version 0.2.
+    /// The stream that it is for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stream: Option<StreamId>,
     /// The stream's owner, once the edge knows it.
@@ -152,9 +149,6 @@ pub struct EdgeInfo {
     /// Its `EDGE_ZONE`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub zone: Option<String>,
-    /// Whether it pulls sources. Edges of 0.2 do not.
-    #[serde(default)]
-    pub pulls_sources: bool,
     /// Its `EDGE_REGION`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub region: Option<String>,
@@ -175,9 +169,6 @@ pub struct EdgeInfo {
     /// Recorded segments that are overdue in its spool. A drain waits for them.
     #[serde(default)]
     pub segments_waiting: u64,
-    /// Whether it packages HLS itself. Edges of 0.1 serve the playlists of SRS.
-    #[serde(default)]
-    pub packages_hls: bool,
     /// Whether it has `EDGE_SRT_PASSPHRASE`.
     #[serde(default)]
     pub has_srt_passphrase: bool,

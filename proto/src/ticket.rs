@@ -9,8 +9,7 @@
 //! 0/4/16 bytes | edge length u8 + bytes | credential | mac [16]`, where the credential is a tag u8 (0 open, 1 stream
 //! key, 2 token) + 0/32/16 bytes.
 //!
-//! Version 1 has no credential. It is still read, and written while any control-api of the cluster reads nothing newer
-//! ([`NEWEST`]).
+//! A ticket without a credential, such as that of a pull, has version 1 and leaves that field out.
 
 use crate::{
     ids::{EdgeId, NodeId, ServiceId, SessionId, StreamId, TokenId},
@@ -30,8 +29,6 @@ pub const TICKET_LEN_MAX: usize = 200;
 /// How long a ticket may be used for its first hook, in seconds.
 pub const LIFE_SECONDS: u64 = 30;
 
-/// The newest supported version. control-api advertises it in [`crate::fleet::ControlInfo`].
-pub const NEWEST: u8 = WITH_CREDENTIAL;
 const WITHOUT_CREDENTIAL: u8 = 1;
 const WITH_CREDENTIAL: u8 = 2;
 /// The role byte of an edge's own pull.
@@ -60,7 +57,7 @@ pub struct Ticket {
     /// The edge that admitted it.
     pub edge: EdgeId,
     /// The credential that admitted it; [`Credential::Open`] for a viewer admitted by the stream's visibility alone.
-    /// `None` if unknown or not revocable: in version 1, and for viewers of an edge without authentication.
+    /// `None` for pulls, and for viewers of an edge without authentication.
     pub credential: Option<Credential>,
 }
 
@@ -334,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn credentials_round_trip_and_version_1_tickets_still_open() {
+    fn credentials_round_trip() {
         let (node, service, stream) = ids("n1", "run1", "cam");
         let scope = Scope { node: &node, service: &service, stream: &stream };
         let keys = ring("a", None);
@@ -343,11 +340,6 @@ mod tests {
             let ticket = Ticket { credential, ..ticket(None, "e1") };
             assert_eq!(Ticket::open(&ticket.seal(&keys.current, scope), &keys, scope), Ok(ticket));
         }
-        // Written by version 1 for this scope, under the secret of the setting "a".
-        let old = "AaUBAWtJ0gAAAAAAAAAACQMDAwMDAwMDAwMDAwMDAwOI1CZv1OYzjQACZTEpDLVCmwlA47lAkft7KaWs";
-        let read = Ticket::open(old, &keys, scope).unwrap();
-        assert_eq!(read, Ticket { credential: None, ..ticket(None, "e1") });
-        assert_eq!(read.seal(&keys.current, scope), old, "what the version before can read");
     }
 
     #[test]

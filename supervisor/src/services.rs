@@ -122,6 +122,7 @@ pub fn edge(plan: &Plan, origin: &str) -> Vec<Var> {
     }
     if !plan.options.rate_limits {
         vars.push(("EDGE_RATE_LIMIT", "off".to_owned()));
+        vars.push(("EDGE_VIEWER_RATE_LIMIT", "off".to_owned()));
     }
     vars
 }

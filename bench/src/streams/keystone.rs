@@ -36,7 +36,8 @@ use trials::trial::Scratch;
 
 const UP: &str = "up --json --control 1 --edge 1 --nodes 1 --media srs --port-base free --data";
 /// All clients and cameras have the loopback address.
-const SETTINGS: [(&str, &str); 2] = [("EDGE_RATE_LIMIT", "off"), ("SOURCE_NETWORKS", "127.0.0.1/32")];
+const SETTINGS: [(&str, &str); 3] =
+    [("EDGE_RATE_LIMIT", "off"), ("EDGE_VIEWER_RATE_LIMIT", "off"), ("SOURCE_NETWORKS", "127.0.0.1/32")];
 const START_TIMEOUT: Duration = Duration::from_secs(120);
 /// An edge measures the frame rate over a few seconds.
 const FRAME_RATE_SHARE_MIN: f64 = 0.85;

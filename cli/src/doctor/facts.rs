@@ -142,8 +142,6 @@ pub struct Service {
     pub version: String,
     /// The status or error of `/healthz`, `/readyz` and `/metrics`.
     pub answers: Vec<(&'static str, ProbeResult<u16>)>,
-    /// False for an edge that serves the HLS of SRS. `None` if control-api is too old to report it.
-    pub packages_hls: Option<bool>,
     /// The receive buffer size of an edge's UDP sockets.
     pub receive_buffer_bytes: Option<u64>,
     /// IDs of the edges that this edge cannot reach.

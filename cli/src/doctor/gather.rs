@@ -166,7 +166,6 @@ fn service(kind: &'static str, item: &Value) -> Service {
         url: text(field!(item.url)),
         version: text(field!(item.version)),
         answers: Vec::new(),
-        packages_hls: field!(item.packages_hls).get(),
         receive_buffer_bytes: field!(item.load.receive_buffer_bytes?).get(),
         unreachable_edges: field!(item.unreachable_edges).items().map(text).collect(),
         has_ffmpeg: None,

@@ -32,7 +32,7 @@ pub async fn edges(_: Admin, kv: Data<Kv>) -> Result<web::Json<Page<EdgeInfo>>, 
 /// It accepts no new sessions, and exits when it is empty or at the deadline. Repeat the request to change the deadline.
 #[utoipa::path(post, path = "/v1/edges/{edge}:drain", tag = "cluster", operation_id = "drain_edge", request_body = Option<DrainNode>, security(("bearer" = [])),
     params(("edge" = String, Path, description = "Edge id")),
-    responses((status = 200, body = EdgeInfo), (status = 404, description = "edge-not-found"), (status = 409, description = "last-edge, edge-too-old"),
+    responses((status = 200, body = EdgeInfo), (status = 404, description = "edge-not-found"), (status = 409, description = "last-edge"),
         (status = 422, description = "invalid-value")))]
 pub async fn drain(
     admin: Admin,
@@ -46,9 +46,6 @@ pub async fn drain(
     let mut others = running(&kv).await?;
     let position = others.iter().position(|edge| edge.id.as_str() == *path).ok_or(ApiError::EdgeNotFound)?;
     let edge = others.swap_remove(position);
-    if !edge.packages_hls {
-        return Err(ApiError::EdgeTooOld);
-    }
     if edge.state == EdgeState::Ready && !any_stays(&kv, &others).await? {
         return Err(ApiError::LastEdge);
     }

@@ -48,7 +48,6 @@ impl Presence {
             url: self.url.clone(),
             version: kit::VERSION.to_owned(),
             seen_at_ms: now_ms,
-            newest_ticket: proto::ticket::NEWEST,
         };
         let mut commands = vec![
             Cmd::hset(keys::CONTROLS, self.ports.id.as_str(), serde_json::to_vec(&info)?),

@@ -65,7 +65,8 @@ async fn remaining_streams_move_at_the_drain_deadline() {
     let admitted = scene.live("c1").await;
     assert_eq!(scene.play("rtmp", "v1", "").await, 0);
     node.connect("v1", scene.stream.as_str(), false, 1);
-    let drained = control.post("/v1/nodes/n1:drain", Some(&admin), json!({ "deadline_s": 600 })).await.is(200).body;
+    let drained =
+        control.post("/v1/nodes/n1:drain", Some(&admin), json!({ "deadline_seconds": 600 })).await.is(200).body;
     let drain = &drained["drain"];
     assert_eq!(drain["remaining"], json!({ "publish": { "webrtc": 1 }, "play": { "rtmp": 1 } }));
     let left_ms = drain["deadline_ms"].as_u64().unwrap().saturating_sub(clock::unix_ms());

@@ -46,7 +46,6 @@ async fn the_route_shows_the_current_and_the_hypothetical_placement() {
         (RouteVerdict::Chosen, Some(2), 3, Some("east"))
     );
     assert_eq!((first.limits, first.heartbeat_ms_ago.is_some()), (limits, true));
-    assert_eq!(first.heard_ms_ago, first.heartbeat_ms_ago);
     assert_eq!(
         (second.verdict, second.why.as_deref(), second.bound),
         (RouteVerdict::PassedOver, Some("is down"), None)

@@ -148,7 +148,7 @@ impl Admission {
             replica,
             control,
             limiter,
-            viewer_limiter: Limiter::new(config.viewer_rate_limit.unwrap_or_else(|| config.rate_limit.for_viewers())),
+            viewer_limiter: Limiter::new(config.viewer_rate_limit),
             metrics,
             no_such_key,
             no_such_stream,

@@ -303,7 +303,6 @@ pub(crate) mod tests {
             url: format!("http://{id}:1"),
             version: String::new(),
             seen_at_ms,
-            newest_ticket: proto::ticket::NEWEST,
         }
     }
 

@@ -37,8 +37,6 @@ impl FromStr for RateLimit {
 }
 
 impl RateLimit {
-    /// The viewers' default, which admits a company behind one address. An operator's own general limit keeps applying to them.
-    pub(crate) fn for_viewers(self) -> Self {
-        if self == Self::default() { Self::On { per_second: 500, burst: 10_000 } } else { self }
-    }
+    /// The viewers' default, which admits a company behind one address.
+    pub(crate) const VIEWERS: Self = Self::On { per_second: 500, burst: 10_000 };
 }

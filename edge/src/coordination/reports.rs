@@ -114,8 +114,6 @@ async fn sign(transcoder: &Transcoder, config: &Config, listen: SocketAddr, requ
         state: if is_draining { EdgeState::Draining } else { EdgeState::Ready },
         drain_deadline_ms: cluster.drain.deadline_ms(),
         segments_waiting: cluster.drain.segments_waiting.load(std::sync::atomic::Ordering::Relaxed),
-        packages_hls: true,
-        pulls_sources: true,
         zone: config.zone.clone(),
         has_srt_passphrase: config.srt.passphrase.is_some(),
         transcoding: transcoder.capacity(),

@@ -150,7 +150,7 @@ async fn a_data_channel_alone_is_refused() {
 
 #[actix_web::test]
 async fn w54_many_posts_patches_and_deletes_are_429_with_retry_after() {
-    let world = World::with(1, &[("EDGE_RATE_LIMIT", "5:20")]).await;
+    let world = World::with(1, &[("EDGE_RATE_LIMIT", "5:20"), ("EDGE_VIEWER_RATE_LIMIT", "5:20")]).await;
     let token = world.token("cam", Role::Publish);
     let session = world.publish().await;
     let garbage = world.url("/rtc/v1/sessions/unknown");

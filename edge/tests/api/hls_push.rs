@@ -288,7 +288,7 @@ async fn cdn_mode_pushes_nothing() {
 
 #[actix_web::test]
 async fn a_position_in_a_hidden_period_gives_only_what_follows_it() {
-    let (world, _nodes) = World::with_media(1, &[("EDGE_RATE_LIMIT", "off")]).await;
+    let (world, _nodes) = World::with_media(1, &[("EDGE_RATE_LIMIT", "off"), ("EDGE_VIEWER_RATE_LIMIT", "off")]).await;
     world.truth.add_stream("cam", Visibility::Private);
     let tags = clip(30, "-g 10");
     let (private, public) = split(&tags, 2_000);

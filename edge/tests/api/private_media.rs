@@ -144,7 +144,9 @@ async fn rehearse(world: &World, publisher: &mut Caller, tags: &[Tag], history: 
 
 async fn nothing_private_is_served(history: History) {
     let cdn = if history == History::NextBroadcast { "true" } else { "false" };
-    let (mut world, _nodes) = World::with_media(1, &[("EDGE_RATE_LIMIT", "off"), ("EDGE_HLS_CDN", cdn)]).await;
+    let (mut world, _nodes) =
+        World::with_media(1, &[("EDGE_RATE_LIMIT", "off"), ("EDGE_VIEWER_RATE_LIMIT", "off"), ("EDGE_HLS_CDN", cdn)])
+            .await;
     world.truth.add_stream("cam", Visibility::Private);
     add_peer(&mut world).await;
     let tags = colored(40, SWITCH_MS);

@@ -84,7 +84,7 @@ pub(super) const GROUPS: &[(&str, &[Topic])] = &[
             Setting(&["EDGE_AUTH"], Value("token"), "`open` admits everybody, and logs a warning: for clients written for SRS ([srs.md](srs.md#use-an-edge-in-place-of-srs))"),
             Setting(&["TOKEN_ISSUERS"], Described("none"), "JSON list of [services of yours whose tokens](api.md#tokens-of-your-own-issuer) admit publishers and viewers"),
             Setting(&["EDGE_RATE_LIMIT"], Value("50:200"), "requests of each kind from one address: sustained per second, and burst; publishing gets a fifth; `off` for load tests"),
-            Setting(&["EDGE_VIEWER_RATE_LIMIT"], Described("`500:10000`, or a changed `EDGE_RATE_LIMIT`"), "replaces it, at each edge, for viewers who have a valid token or need none"),
+            Setting(&["EDGE_VIEWER_RATE_LIMIT"], Value("500:10000"), "replaces it, at each edge, for viewers who have a valid token or need none; `off` for load tests"),
             Setting(&["OUTPUT_NETWORKS"], Described("none"), "comma list of private networks that streams may be [sent to](restreaming.md) as to other platforms"),
             Setting(&["SOURCE_NETWORKS"], Described("none"), "comma list of private networks from which [sources](cameras.md#sources) may be pulled"),
             Setting(&["EDGE_TLS_LISTEN"], Described("none"), "address of the edge's own HTTPS listener, such as `0.0.0.0:8443`, with HTTP/2 and only the clients' routes; `off`"),

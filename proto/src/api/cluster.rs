@@ -18,7 +18,7 @@ pub struct ClusterTotals {
     pub publishers: u64,
     /// Viewers by any protocol, except anonymous HLS viewers in CDN mode.
     pub viewers: u64,
-    /// What the edges send to viewers of live streams, in kbit/s over the last 10 s. Absent while Redis is unavailable or an edge runs version 0.2.
+    /// What the edges send to viewers of live streams, in kbit/s over the last 10 s. Absent while Redis is unavailable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kbps_out: Option<u64>,
     /// Faults of edges, links and sources. `GET /v1/problems` has these and all others.
@@ -91,7 +91,7 @@ pub struct Node {
 #[serde(deny_unknown_fields)]
 pub struct DrainNode {
     /// Seconds until the remaining sessions are ended, at most 7 days. Default: 900.
-    #[serde(default, alias = "deadline_s", skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(maximum = 604800)]
     pub deadline_seconds: Option<u64>,
 }

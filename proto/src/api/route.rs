@@ -91,10 +91,6 @@ pub struct RouteNode {
     /// Milliseconds since the latest heartbeat known to the responding control-api. Absent if none is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub heartbeat_ms_ago: Option<u64>,
-    /// Deprecated alias of `heartbeat_ms_ago`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(deprecated)]
-    pub heard_ms_ago: Option<u64>,
     /// Its share of the streams, 1 to 100.
     pub weight: u8,
     /// Its zone.

@@ -24,9 +24,6 @@ pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
 }
 
 fn hls(edges: &[&Service]) -> Vec<Finding> {
-    if edges.iter().any(|edge| edge.packages_hls.is_none()) {
-        return vec![skipped("hls", "needs a newer control-api")];
-    }
     let mut findings = Vec::new();
     for target in edges {
         if let Some(sources) = ids(edges, |edge| edge.unreachable_edges.contains(&target.id)) {
@@ -36,13 +33,6 @@ fn hls(edges: &[&Service]) -> Vec<Finding> {
                 "allow HTTP between all edges, and set each EDGE_ADVERTISE_URL to that edge's own private address",
             ));
         }
-    }
-    if let Some(old) = ids(edges, |edge| edge.packages_hls == Some(false)) {
-        findings.push(warn(
-            "hls",
-            format!("HLS fails for some viewers, because these edges of 0.1 do not package it: {old}"),
-            "upgrade or stop them",
-        ));
     }
     if findings.is_empty() {
         findings.push(ok("hls", "all edges package Low-Latency HLS, and none reports an unreachable edge"));

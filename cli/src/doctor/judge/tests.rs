@@ -19,7 +19,6 @@ fn service(kind: &'static str, id: &str) -> Service {
         version: "0.3.0".to_owned(),
         answers: vec![("/healthz", Ok(200)), ("/readyz", Ok(200)), ("/metrics", Ok(200))],
         url: format!("http://{id}:8082"),
-        packages_hls: Some(true),
         receive_buffer_bytes: Some(4_194_304),
         has_ffmpeg: Some(true),
         has_srt_passphrase: Some(true),
@@ -223,9 +222,7 @@ fn edge_and_node_findings_name_their_cause() {
             edge(f).unreachable_edges.push("e1".into())
         }),
         ("hls", Verdict::Ok, "Low-Latency", |f| edge(f).unreachable_edges.push("stopped".into())),
-        ("hls", Verdict::Warn, "fails for some viewers", |f| edge(f).packages_hls = Some(false)),
         ("whep", Verdict::Warn, "is ahead of e2", |f| edge(f).version = "0.2.0 (3bc687b3)".into()),
-        ("hls", Verdict::Skipped, "newer control-api", |f| edge(f).packages_hls = None),
         ("buffers", Verdict::Warn, "on e2:", |f| edge(f).receive_buffer_bytes = Some(212_992)),
         ("ffmpeg", Verdict::Warn, "no ffmpeg on e2:", |f| edge(f).has_ffmpeg = Some(false)),
         ("encoder", Verdict::Ok, "test frame on every edge that transcodes: h264_nvenc", |f| {

@@ -105,7 +105,6 @@ fn node(at: usize, judged: &Judged, home: Option<&NodeId>, known: &Known<'_>) ->
         state: listed.map_or(member.state.as_str(), |listed| NodeState::as_str(listed.state)).to_owned(),
         draining: listed.map_or(member.state == MemberState::Draining, |listed| listed.draining),
         heartbeat_ms_ago,
-        heard_ms_ago: heartbeat_ms_ago,
         weight: member.weight.get(),
         zone: member.zone.as_ref().map(ToString::to_string),
         region: member.region.clone(),

@@ -133,7 +133,6 @@ mod tests {
             url: format!("http://{id}"),
             version: String::new(),
             seen_at_ms,
-            newest_ticket: 0,
         }
     }
 

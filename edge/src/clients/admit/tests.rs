@@ -92,7 +92,7 @@ fn world_on(kv: Kv, limit: &str) -> World {
     let metrics = Metrics::default();
     let control = Control::new(&[], replica.clone(), EdgeId::parse("e").unwrap(), metrics.clone()).unwrap();
     let issuers = r#"[{"issuer":"https://id.example","jwks_url":"http://127.0.0.1:9/","audience":"live"}]"#;
-    let settings = [("EDGE_RATE_LIMIT", limit), ("TOKEN_ISSUERS", issuers)];
+    let settings = [("EDGE_RATE_LIMIT", limit), ("EDGE_VIEWER_RATE_LIMIT", limit), ("TOKEN_ISSUERS", issuers)];
     let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned()));
     let config = Config::read(kit::env::Env::new(settings)).unwrap();
     let admission = Admission::new(&config, kv, replica.clone(), control, metrics.clone());

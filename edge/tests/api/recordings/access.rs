@@ -113,7 +113,8 @@ async fn every_media_url_follows_every_change_of_access() {
     let tags = live::clip(8, "");
     for row in &EXPECTED[1..] {
         let folder = Folder::new();
-        let (world, nodes) = World::with_store(&folder, &[("EDGE_RATE_LIMIT", "off")]).await;
+        let (world, nodes) =
+            World::with_store(&folder, &[("EDGE_RATE_LIMIT", "off"), ("EDGE_VIEWER_RATE_LIMIT", "off")]).await;
         nodes[0].feed(&tags);
         world.truth.live_on(world.node(), "cam", 1);
         let segment = List::of(world.get(0, &world.viewer(0, "").await).await).await.uris.remove(0);
@@ -223,7 +224,8 @@ async fn a_begun_download_ends_with_its_right_and_outlasts_an_outage() {
     let folder = Folder::new();
     // Noise makes the file larger than the sockets' buffers.
     let tags = live::clip(4, "-an -vf scale=640:480,noise=alls=100:allf=t -preset ultrafast -qp 1");
-    let world = World::recorded(&folder, &[("EDGE_RATE_LIMIT", "off")], &[&tags]).await;
+    let world =
+        World::recorded(&folder, &[("EDGE_RATE_LIMIT", "off"), ("EDGE_VIEWER_RATE_LIMIT", "off")], &[&tags]).await;
     let row = world.truth.recordings(|all| {
         all.timeline.push(TimelineEntry {
             id: ID,

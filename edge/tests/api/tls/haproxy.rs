@@ -60,7 +60,7 @@ impl Balancer {
 #[actix_web::test]
 async fn tokens_and_rate_limits_see_the_address_of_the_client() {
     let program = find_haproxy();
-    let world = World::with(1, &settings(&[("EDGE_RATE_LIMIT", "5:20")])).await;
+    let world = World::with(1, &settings(&[("EDGE_RATE_LIMIT", "5:20"), ("EDGE_VIEWER_RATE_LIMIT", "5:20")])).await;
     let balancer = Balancer::start(&program, &world.tls).await;
     let first = client_at(FIRST);
     let second = client_at(SECOND);

@@ -76,7 +76,7 @@ async fn fleet(sim: Sim, c: usize) {
     let Ok((controls, nodes, hooked, membership)) = read.await else { return };
     let infos = controls.into_iter().filter_map(|(id, seen_at_ms)| {
         let index = id.as_str().strip_prefix("ctl")?.split('-').next()?.to_owned();
-        Some(ControlInfo { id, url: index, version: String::new(), seen_at_ms, newest_ticket: 0 })
+        Some(ControlInfo { id, url: index, version: String::new(), seen_at_ms })
     });
     let hooked: Vec<LastSeen> =
         hooked.into_iter().map(|(node, (service, at_ms))| LastSeen { node, service, at_ms }).collect();

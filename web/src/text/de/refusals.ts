@@ -10,7 +10,6 @@ export const refusals: typeof english = {
   "common-password":
     "Das ist eines der häufigsten Passwörter und leicht zu erraten. Nimm ein anderes, zum Beispiel vier zufällige Wörter.",
   "edge-not-found": "Dieser Edge läuft nicht mehr.",
-  "edge-too-old": "Dieser Edge ist zu alt, um ihn hier zu leeren. Beende stattdessen seinen Prozess.",
   "email-taken": "Mit dieser E-Mail-Adresse gibt es schon ein Konto.",
   "key-not-found": "Dieser Streamschlüssel ist schon widerrufen.",
   "last-admin": "Du bist der einzige Administrator. Mach zuerst jemand anderen zum Administrator.",

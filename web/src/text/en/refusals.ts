@@ -9,7 +9,6 @@ export const refusals = {
   "common-password":
     "This is one of the most common passwords, so it's easy to guess. Use another one, for example four random words.",
   "edge-not-found": "This edge has stopped.",
-  "edge-too-old": "This edge is too old to be drained from here. Stop its process instead.",
   "email-taken": "An account with this email already exists.",
   "key-not-found": "This stream key has already been revoked.",
   "last-admin": "You're the only administrator. Make someone else an administrator first.",

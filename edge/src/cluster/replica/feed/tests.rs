@@ -61,7 +61,6 @@ async fn fill(kv: &Kv) {
         url: "http://127.0.0.1:1".into(),
         version: String::new(),
         seen_at_ms: kit::clock::unix_ms(),
-        newest_ticket: proto::ticket::NEWEST,
     };
     let commands = vec![
         Cmd::set(keys::SECRETS, json(&secrets), None),
