@@ -209,14 +209,9 @@ impl Sources {
             let input = self.input(&source).await?;
             let Leased { stream, settings, leaving, replaces, revision } = source;
             match input {
-                Ok(input) => work.push(SourceWork {
-                    stream,
-                    input,
-                    backup: settings.backup,
-                    revision: Some(revision),
-                    replaces,
-                    leaving,
-                }),
+                Ok(input) => {
+                    work.push(SourceWork { stream, input, backup: settings.backup, revision, replaces, leaving })
+                }
                 Err(error) => {
                     let state = SourceState::Failed;
                     let error = Some(error.to_owned());

@@ -41,7 +41,6 @@ pub enum Event {
         owner: Option<UserId>,
         reason: EndReason,
         /// How long playlists, restreams and the recording wait for an encoder. The event is repeated with 0 if that wait is cancelled.
-        #[serde(default)]
         reconnect_ms: u32,
     },
     /// A session was first reported.

@@ -62,7 +62,6 @@ pub struct ReserveRequest {
     pub credential: Credential,
     pub client: Option<IpAddr>,
     /// The client asked to replace a current publisher with the same credential or owner (`takeover=1`).
-    #[serde(default)]
     pub takeover: bool,
     /// The encoder connected with `backup=1`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -192,7 +191,7 @@ pub const WORK_EVERY_SECONDS: u64 = 2;
 /// Maximum length of each list in a [`RecordingsRequest`] or an [`OutputsRequest`].
 pub const WORK_ENTRIES_MAX: usize = 256;
 
-/// `POST /internal/v1/outputs`: acquires and renews leases on outputs, which last as long as those on recordings. The
+/// The part `outputs` of a [`WorkRequest`]: acquires and renews leases on outputs, which last as long as those on recordings. The
 /// response is a list of [`OutputWork`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OutputsRequest {
@@ -202,7 +201,6 @@ pub struct OutputsRequest {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reports: Vec<OutputReport>,
     /// It has stopped its outputs, so that other edges need not wait for the leases to expire.
-    #[serde(default)]
     pub leaving: bool,
 }
 
@@ -229,7 +227,6 @@ pub struct OutputWork {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub latency_ms: Option<u32>,
     /// Media that was received earlier belongs to a rehearsal. Unix milliseconds.
-    #[serde(default)]
     pub not_before_ms: u64,
 }
 

@@ -75,7 +75,7 @@ impl Sample {
         format!("{received} {sent} {kbps} {at_ms} {loss} {jitter} {round_trip} {first_picture} {stalled}{rendition}")
     }
 
-    /// Parses a stored sample. Older edges stop after the time, and newer ones may append fields.
+    /// Parses a stored sample.
     pub fn decode(text: &str) -> Option<Self> {
         let mut parts = text.split(' ');
         let mut next = || parts.next()?.parse().ok();
@@ -113,11 +113,8 @@ mod tests {
         let a = Sample { received: 1, sent: 2, kbps: 3, at_ms: 10_000, quality, rendition: None };
         assert_eq!(a.encode(), "1 2 3 10000 0 - 41 - -", "nothing lost is not nothing known");
         assert_eq!(Sample::decode(&a.encode()), Some(a));
-        assert_eq!(Sample::decode("1 2 3 10000 0 - 41 -"), Some(a), "without what came later");
         assert_eq!(Sample::decode("1 2 3 10000 0 - 41 - - more"), Some(a));
         let old = Sample { quality: Quality::default(), ..a };
-        assert_eq!(Sample::decode("1 2 3 10000"), Some(old), "of an edge that is not upgraded yet");
-        assert_eq!(Sample::decode("1 2 3 10000 more"), Some(old));
         for bad in ["", "1", "1 2 3", "a b c d", "-1 2 3 4"] {
             assert_eq!(Sample::decode(bad), None, "{bad}");
         }

@@ -52,7 +52,7 @@ pub struct Viewer {
     pub minted_at: u64,
     /// The token's expiry in Unix seconds, after which the session cannot be reopened.
     pub expires_at: u64,
-    /// Present only under a viewer limit. Version 0.4 refuses such a value.
+    /// Present only under a viewer limit.
     pub seat: Option<SeatClaim>,
 }
 

@@ -25,8 +25,6 @@ use serde::Deserialize;
 
 /// Each flow has a cookie with this prefix, so that tabs do not disturb each other.
 const FLOW_PREFIX: &str = "ks_oidc_";
-/// A copy of the newest flow. Version 0.4 knows only this one, and may get either request during an upgrade.
-const NEWEST_FLOW: &str = "ks_oidc";
 /// Older flows are dropped beyond this size, because proxies limit a header to 8 KiB.
 const FLOWS_BYTES_MAX: usize = 4_000;
 /// Marks a browser that has signed out, until its next SSO sign-in.
@@ -133,8 +131,7 @@ pub async fn begin(
     };
     let sealed = flow.seal(&secrets.sealer)?;
     let life = Duration::seconds(FLOW_SECONDS.cast_signed());
-    let names = [&flow_name(&flow.state), NEWEST_FLOW];
-    let mut changes = Vec::from(names.map(|name| sso_cookie(&req, &config, name, &sealed, life)));
+    let mut changes = vec![sso_cookie(&req, &config, &flow_name(&flow.state), &sealed, life)];
     let mut bytes = sealed.len();
     // Browsers send the oldest cookie first.
     for (name, value) in cookies(&req).filter(|(name, _)| name.starts_with(FLOW_PREFIX)).rev() {
@@ -165,16 +162,10 @@ pub async fn callback(
 ) -> Result<HttpResponse, ApiError> {
     let provider = provider(&accounts)?;
     let state = query.state.as_deref().unwrap_or_default();
-    let mut flow = None;
-    let mut changes = Vec::new();
-    for name in [&flow_name(state), NEWEST_FLOW] {
-        let opened =
-            cookies(&req).find(|cookie| cookie.0 == name).and_then(|(_, sealed)| Flow::open(&secrets.sealer, sealed));
-        if let Some(opened) = opened.filter(|opened| opened.state == state) {
-            flow = Some(opened);
-            changes.push(removal(&req, &config, name));
-        }
-    }
+    let name = flow_name(state);
+    let sealed = cookies(&req).find(|cookie| cookie.0 == name);
+    let flow = sealed.and_then(|(_, sealed)| Flow::open(&secrets.sealer, sealed)).filter(|flow| flow.state == state);
+    let mut changes = Vec::from_iter(flow.is_some().then(|| removal(&req, &config, &name)));
     let signed_in = async {
         let code = query.code()?;
         let who = provider.finish(flow.as_ref().ok_or(OidcError::Flow)?, code).await?;

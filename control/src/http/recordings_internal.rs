@@ -1,4 +1,4 @@
-//! `/internal/v1/recordings`: what edges ask about recordings.
+//! What edges ask about recordings.
 
 use super::{body::Json, caller::Edge};
 use crate::{
@@ -52,7 +52,6 @@ pub async fn exchange(
         checks::mark_orphans(pg).await?;
         checks::save(pg, &edge, checks).await?;
     }
-    let checks_saved = !checks.is_empty();
     for done in &finished {
         reports::finish(pg, &edge, done).await?;
     }
@@ -64,14 +63,7 @@ pub async fn exchange(
     let wrong_store = !same_store && status.marker.is_some();
     if status.leaving {
         leases::release(pg, &edge).await?;
-        return Ok(RecordingsResponse {
-            work: Vec::new(),
-            discard,
-            marker,
-            wrong_store,
-            checks_saved,
-            awaited: Vec::new(),
-        });
+        return Ok(RecordingsResponse { work: Vec::new(), discard, marker, wrong_store, awaited: Vec::new() });
     }
     let (room, capacity, deletions) = if wrong_store {
         status.problem = Some(StorageProblem::StoreNotShared);
@@ -96,7 +88,7 @@ pub async fn exchange(
     }
     let mut work = if is_recording || is_deleting { leases::of_edge(pg, &edge).await? } else { Vec::new() };
     store::series::add_bounds(pg, periods, &mut work).await?;
-    Ok(RecordingsResponse { work, discard, marker, wrong_store, checks_saved, awaited })
+    Ok(RecordingsResponse { work, discard, marker, wrong_store, awaited })
 }
 
 /// Gives the edge the recordings whose start only it has, and returns the sessions whose start it must go on keeping.

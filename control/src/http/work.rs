@@ -1,5 +1,5 @@
 //! `/internal/v1/work`: one exchange in which an edge reports on all its work and gets more. Its parts are sources,
-//! outputs, recordings, usage and transcoding.
+//! outputs, recordings and transcoding. Usage has a route of its own.
 
 use super::{
     body,
@@ -51,10 +51,11 @@ pub async fn exchange(
     Ok(web::Json(response))
 }
 
-/// `POST /internal/v1/{part}`: one part alone.
-pub async fn single(caller: Edge, req: HttpRequest, upload: Upload) -> Result<web::Json<Value>, ApiError> {
+/// `POST /internal/v1/usage`.
+pub async fn add_usage(caller: Edge, ports: web::Data<Ports>, upload: Upload) -> Result<web::Json<Value>, ApiError> {
     let report = upload.report(&caller, REQUEST_BYTES_MAX).await?;
-    run(&req, &caller.edge, req.path().rsplit('/').next().unwrap_or_default(), report.value).await.map(web::Json)
+    usage::add(&ports.pg, &caller.edge, &report.value).await?;
+    Ok(web::Json(json!({})))
 }
 
 fn read<T: DeserializeOwned>(request: Value) -> Result<T, ApiError> {
@@ -68,10 +69,6 @@ async fn run(req: &HttpRequest, edge: &EdgeId, name: &str, request: Value) -> Re
         "sources" => json!(part::<Sources>(req).work(edge, &read(request)?).await?),
         "outputs" => json!(part::<Outputs>(req).work(&ports, edge, &read(request)?).await?),
         "recordings" => json!(recordings_internal::exchange(&ports, config.rollover, edge, read(request)?).await?),
-        "usage" => {
-            usage::add(&ports.pg, edge, &read(request)?).await?;
-            json!({})
-        }
         "transcoding" => {
             let TranscodingRequest { streams } = read(request)?;
             if streams.len() > TranscodingRequest::STREAMS_MAX {
@@ -81,7 +78,6 @@ async fn run(req: &HttpRequest, edge: &EdgeId, name: &str, request: Value) -> Re
                 transcoding::policies(&ports.pg, &streams, &config.site.site, config.quotas.transcoded_streams).await?
             )
         }
-        // A part that a later release has added.
-        _ => Value::Null,
+        _ => return Err(ApiError::bad_request("the parts are sources, outputs, recordings and transcoding")),
     })
 }

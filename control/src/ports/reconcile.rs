@@ -47,7 +47,7 @@ impl ReconcilePorts for Ports {
     }
 
     async fn all_placements(&self) -> Result<Vec<Placement>, RedisUnavailable> {
-        let all = placed::read_all(&self.kv, Vec::new()).await.map_err(unavailable)?;
+        let all = placed::read_all(&self.kv).await.map_err(unavailable)?;
         // A stream that goes live at this moment is listed again when its placement is renewed.
         let ended = all.iter().filter(|(_, placement)| placement.is_none());
         let removal = ended.fold(Cmd::on("SREM", keys::PLACED), |command, (stream, _)| command.arg(stream.as_str()));

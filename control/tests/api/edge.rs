@@ -59,6 +59,15 @@ impl Edge {
         send(control.request(Method::POST, path).bearer_auth(token).json(body)).await
     }
 
+    /// Sends one part of `/internal/v1/work`. The body of a successful response is that part.
+    pub(crate) async fn work(&self, control: &Control, part: &str, request: &Value) -> TestResponse {
+        let mut response = self.post(control, "/internal/v1/work", &json!({ part: request })).await;
+        if response.status.is_success() {
+            response.body = response.body[part].take();
+        }
+        response
+    }
+
     pub(crate) async fn get(&self, control: &Control, path: &str) -> TestResponse {
         let token = self.bearer(&control.parts.ports.secrets.get().unwrap());
         send(control.request(Method::GET, path).bearer_auth(token)).await

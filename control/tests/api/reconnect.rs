@@ -93,8 +93,8 @@ impl Scene {
     async fn outputs_run(&self) -> (bool, bool) {
         self.test.database.run("UPDATE recordings SET started_at = now() - interval '1 minute'").await;
         control::store::pg::recordings::stop_ended(&self.control().parts.ports.pg).await.unwrap();
-        let request = json!({ "edge": "edge-2", "room": 1 });
-        let work = Edge::named("edge-2").post(self.control(), "/internal/v1/outputs", &request).await.is(200).body;
+        let request = json!({ "edge": "edge-2", "room": 1, "leaving": false });
+        let work = Edge::named("edge-2").work(self.control(), "outputs", &request).await.is(200).body;
         (work != json!([]), self.test.database.count("recordings WHERE stopped_at IS NULL").await == 1)
     }
 }

@@ -23,7 +23,7 @@ use super::{
 use proto::{
     RecordingId,
     api::{Page, Recording, RecordingState},
-    internal::{RecordingTask, RecordingWork, RecordingsResponse},
+    internal::{RecorderStatus, RecordingTask, RecordingWork, RecordingsResponse},
 };
 use serde_json::{Value, json};
 
@@ -67,9 +67,10 @@ impl Scene {
 }
 
 async fn work(control: &Control, edge: &Edge, more: Value) -> Vec<RecordingWork> {
-    let mut body = json!({ "edge": edge.id(), "room": 4, "status": { "capacity": 4, "delete_room": 4 } });
+    let status = RecorderStatus { capacity: 4, delete_room: 4, ..RecorderStatus::default() };
+    let mut body = json!({ "edge": edge.id(), "room": 4, "status": status });
     body.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
-    edge.post(control, "/internal/v1/recordings", &body).await.is(200).read::<RecordingsResponse>().work
+    edge.work(control, "recordings", &body).await.is(200).read::<RecordingsResponse>().work
 }
 
 #[actix_web::test]

@@ -21,8 +21,8 @@ async fn a_public_stream_in_rehearsal_is_offline_everywhere() {
     database.run("UPDATE streams SET record = true").await;
     scene.live("pub").await;
     let edge = Edge::new();
-    let request = json!({ "edge": edge.id(), "room": 4, "reports": [] });
-    let restream = async || edge.post(control, "/internal/v1/outputs", &request).await.is(200).body.get(0).cloned();
+    let request = json!({ "edge": edge.id(), "room": 4, "reports": [], "leaving": false });
+    let restream = async || edge.work(control, "outputs", &request).await.is(200).body.get(0).cloned();
     until("it is restreamed", &restream).await;
     assert_eq!(scene.play("rtmp", "early", "").await, 0);
     scene.node.connect("early", scene.stream.as_str(), false, 0);

@@ -41,7 +41,7 @@ async fn administrators_set_a_source_whose_address_only_its_edge_gets() {
 
     let work = async |edge: &str, zone: &str| -> Vec<SourceWork> {
         let request = SourcesRequest { zone: Some(zone.to_owned()), ..SourcesRequest::default() };
-        Edge::named(edge).post(control, "/internal/v1/sources", &json!(request)).await.is(200).read()
+        Edge::named(edge).work(control, "sources", &json!(request)).await.is(200).read()
     };
     assert_eq!(work("edge-1", "office").await, []);
     let given = until("an edge of the zone has it", async || work("edge-2", "plant").await.pop()).await;
@@ -88,8 +88,7 @@ async fn a_watched_on_demand_source_outlasts_a_database_outage() {
     control.put(&scene.path("/source"), Some(&root), json!({ "url": URL, "mode": "on_demand" })).await.is(200);
     scene.edge.post(control, "/internal/v1/sources:demand", &json!(scene.stream)).await.is(200);
     let request = json!(SourcesRequest::default());
-    let work =
-        async || scene.edge.post(control, "/internal/v1/sources", &request).await.read::<Vec<SourceWork>>().pop();
+    let work = async || scene.edge.work(control, "sources", &request).await.read::<Vec<SourceWork>>().pop();
     until("the edge has it", work).await;
     scene.live("pub").await;
     assert_eq!(scene.play("rtmp", "viewer", "").await, 0);

@@ -8,8 +8,6 @@ use crate::{
 use proto::internal::{TranscodingPolicy, TranscodingRequest};
 use serde_json::{Value, json};
 
-const POLICY: &str = "/internal/v1/transcoding";
-
 #[actix_web::test]
 async fn a_stream_has_its_own_ladder_or_the_default() {
     let test = Test::start_with(&[("DEFAULT_LADDER", "240p,720p")]).await;
@@ -26,7 +24,8 @@ async fn a_stream_has_its_own_ladder_or_the_default() {
 
     let id = &stream["id"];
     let path = format!("/v1/streams/{}", stream["id"].as_str().unwrap());
-    let policies = async || edge.post(control, POLICY, &json!({ "streams": [id, "unknown"] })).await.is(200).body;
+    let policies =
+        async || edge.work(control, "transcoding", &json!({ "streams": [id, "unknown"] })).await.is(200).body;
     control.patch(&path, Some(&owner), json!({ "ladder": ["source"] })).await.is_problem(422, "invalid-value");
     for (change, own, effective) in [
         (json!({ "title": "u" }), stream["ladder"].clone(), stream["ladder"].clone()),
@@ -61,7 +60,10 @@ async fn a_stream_has_its_own_latency_or_the_default() {
         (json!({ "latency": null }), Value::Null, "mobile"),
     ] {
         assert_eq!(control.patch(&path, Some(&owner), change).await.is(200).body["latency"], own);
-        assert_eq!(edge.post(control, POLICY, &json!({ "streams": [id] })).await.is(200).body[0]["latency"], effective);
+        assert_eq!(
+            edge.work(control, "transcoding", &json!({ "streams": [id] })).await.is(200).body[0]["latency"],
+            effective
+        );
     }
     test.stop().await;
 }
@@ -71,7 +73,7 @@ async fn a_request_has_a_limited_number_of_streams() {
     let test = Test::start().await;
     let ask = async |count| {
         let streams = vec!["x".repeat(64); count];
-        Edge::new().post(&test.control, POLICY, &json!({ "streams": streams })).await
+        Edge::new().work(&test.control, "transcoding", &json!({ "streams": streams })).await
     };
     ask(TranscodingRequest::STREAMS_MAX).await.is(200);
     ask(TranscodingRequest::STREAMS_MAX + 1).await.is_problem(422, "invalid-value");
@@ -108,7 +110,7 @@ async fn active_streams_keep_their_share_of_the_quota() {
     // Each stream is asked for alone, as if it were on its own edge.
     let is_allowed = async |stream| {
         let policies: Vec<TranscodingPolicy> =
-            scene.edge.post(&control, POLICY, &json!({ "streams": [stream] })).await.is(200).read();
+            scene.edge.work(&control, "transcoding", &json!({ "streams": [stream] })).await.is(200).read();
         policies[0].allowed
     };
     let allowed = async || [is_allowed(&a.stream).await, is_allowed(&b.stream).await, is_allowed(&c.stream).await];
@@ -142,7 +144,7 @@ async fn an_upgraded_installation_records_h264_until_its_operator_chooses() {
     let scene = Scene::start("private").await;
     let effective = async |setting| {
         let control = scene.test.another(&[("DEFAULT_VIDEO", setting)]).await;
-        let policy = scene.edge.post(&control, POLICY, &json!({ "streams": [scene.stream] })).await.is(200).body;
+        let policy = scene.edge.work(&control, "transcoding", &json!({ "streams": [scene.stream] })).await.is(200).body;
         let site = control.get("/v1/site", None).await.body;
         control.stop().await;
         [site["default_video"].clone(), policy[0]["video"].clone()]

@@ -68,19 +68,6 @@ pub struct Receiver {
     dropped: Dropped,
 }
 
-/// Whether `frame` repeats the buffer's newest keyframe.
-///
-/// A camera that moves to another edge keeps its node and this connection, and starts again at that keyframe.
-/// Version 0.4 sends no stamp that says so. A still image does not count: its overlap is uncertain, and nobody sees
-/// it repeat.
-fn repeats_keyframe(frame: &Frame, buffer: &Buffer) -> bool {
-    let mut video = buffer.frames_from(0).rev().filter(|known| known.track == TrackId::VIDEO).map(Frame::data);
-    video.next() != video.next()
-        && frame.keyframe
-        && frame.track == TrackId::VIDEO
-        && buffer.entry_points().next_back().is_some_and(|(_, newest)| newest.data() == frame.data())
-}
-
 impl Receiver {
     /// The following frames come from a new connection.
     pub fn switch_source(&mut self) {
@@ -125,10 +112,9 @@ impl Receiver {
     }
 
     /// Decides how the first frame of a connection or of a GOP continues the stream.
-    fn identify(&mut self, frame: &Frame, buffer: &Buffer) {
+    fn identify(&mut self, frame: &Frame) {
         let switch = self.switch.take();
         let stamp = frame.payload.stamp.filter(|_| frame.starts_gop());
-        let has_rewound = self.splicer.is_none() && self.received > Some(frame.dts.wrapping_ticks(1_000));
         let continuity = match (&mut self.clock, stamp) {
             // Another edge returns the frames of a local publisher, which have not passed the clock.
             (Some(clock), Some(stamp)) if clock.stamp.publisher == stamp.publisher && clock.is_unused() => {
@@ -141,7 +127,6 @@ impl Receiver {
                 return;
             }
             (Some(_), Some(stamp)) => Some(stamp.into()),
-            _ if switch.is_none() && has_rewound && repeats_keyframe(frame, buffer) => Some(Continuity::Unknown),
             _ => switch,
         };
         self.clock = stamp.map(PublisherClock::new);
@@ -177,7 +162,7 @@ impl Receiver {
             return self.cues.push(&frame);
         }
         if self.switch.is_some() || frame.starts_gop() {
-            self.identify(&frame, buffer);
+            self.identify(&frame);
         }
         let sent_pts = frame.pts;
         let timestamp = frame.dts.wrapping_ticks(1_000);

@@ -204,9 +204,7 @@ impl Control {
 
     /// Reports that a publisher has stopped or resumed sending media.
     pub async fn silence(&self, report: &SilenceReport) -> Result<(), ControlError> {
-        let answer = self.post("/internal/v1/publishers:silence", report, LOOKUP_MAX).await;
-        // An older control-api lacks the route, and has no use for the report.
-        found::<serde_json::Value>(answer).map(drop)
+        self.tell("/internal/v1/publishers:silence", report, LOOKUP_MAX).await
     }
 
     /// Takes or renews a stream's standby lease.

@@ -36,7 +36,7 @@ impl Upstream {
         }
     }
 
-    /// The ports whose values are invalid. Released versions accept such values, so they must not prevent startup.
+    /// The ports whose values are invalid. They are logged, and do not prevent startup.
     pub fn invalid_ports(&self) -> impl Iterator<Item = &'static str> {
         self.endpoints.iter().filter(|(_, value)| self.resolve(value).is_none()).map(|(name, _)| *name)
     }

@@ -28,7 +28,7 @@ use actix_web::{
     },
     web,
 };
-use media::hls::{AudioRequest, CaptionRequest, Container, GapListing, Layout, Variant};
+use media::hls::{AudioRequest, CaptionRequest, Container, GapListing, Variant};
 use proto::{StreamId, api::VideoMode, stream::Latency, wire::hls_push::OFFER_HEADER};
 use std::{str::FromStr, sync::Arc};
 
@@ -160,11 +160,10 @@ pub(super) async fn playlist(req: HttpRequest, services: web::Data<Services>) ->
     let (stream, file) = target(&req).ok_or(ApiError::StreamNotFound)?;
     let ask = ask_without_token(&req, &services)?;
     let (variant, layout) = match Variant::split(file) {
+        // A viewer value must not open another session.
         (Variant::ORIGINAL, "m3u8") if ask.viewer.is_none() => {
             return Ok(Box::pin(multivariant(&req, &services, &stream)).await?);
         }
-        // With a viewer value, this is the URL of a media playlist of 0.1.
-        (Variant::ORIGINAL, "m3u8") => (Variant::ORIGINAL, Layout::short(Container::Ts)),
         (variant, file) => (variant, parse_layout(file).ok_or(ApiError::StreamNotFound)?),
     };
     let directives = directives(&req)?;

@@ -11,7 +11,7 @@ use crate::{
         subscription::{BACKLOG_HEADER, Feed, PeerTrack, Query},
         upstream::{heartbeat, node},
     },
-    protocols::{hls::KeyframeQuery, srt},
+    protocols::srt,
 };
 use actix_web::{HttpRequest, HttpResponse, http::Method, web};
 use bytes::Bytes;
@@ -72,21 +72,12 @@ pub(super) async fn subscribe(req: HttpRequest, services: web::Data<Services>) -
 /// The packager's election.
 pub(super) async fn hls(req: HttpRequest, services: web::Data<Services>) -> HttpResult {
     authorize(&Method::GET, &req, &services)?;
-    let stream = stream(&req)?;
-    let channels = &services.hls.channels;
-    match request::last(&req) {
-        "status" => {
-            let status = channels.status(&stream, query(&req)?).await?;
-            Ok(HttpResponse::Ok().json(status))
-        }
-        // Only version 0.4 asks here. Without an answer, it would replicate the window for each thumbnail.
-        "keyframe" => {
-            let KeyframeQuery { from_ms } = query(&req)?;
-            let keyframe = channels.keyframe(&stream, from_ms).ok_or(ApiError::ThumbnailAbsent)?;
-            Ok(HttpResponse::Ok().body(keyframe))
-        }
-        _ => Err(ApiError::RouteNotFound),
+    if request::last(&req) != "status" {
+        return Err(ApiError::RouteNotFound);
     }
+    let stream = stream(&req)?;
+    let status = services.hls.channels.status(&stream, query(&req)?).await?;
+    Ok(HttpResponse::Ok().json(status))
 }
 
 pub(super) async fn stand_in(req: HttpRequest, body: web::Payload, services: web::Data<Services>) -> HttpResult {

@@ -166,12 +166,9 @@ impl Subscription {
             link::open(cluster, peer, stream, track.name(), query).await
         } else {
             let path = format!("{PATH}/{stream}/{}", track.name());
-            // A relay of version 0.4 responds only when it has the track.
-            let fetching =
-                if relay && !matches!(track, PeerTrack::Frames { .. }) { RELAY_TIMEOUT } else { Duration::ZERO };
             // The end of heartbeats would tell a standby that the publisher has failed.
             let avoids_loss = !peers.is_lossy(peer) && !matches!(track, PeerTrack::Heartbeat(_));
-            let body = Self::request(cluster, peer, &path, query, fetching + READ_TIMEOUT).await;
+            let body = Self::request(cluster, peer, &path, query).await;
             body.map(|mut body| {
                 if avoids_loss {
                     body = body.until(peers.clone().until_lossy(peer.clone()));
@@ -196,16 +193,10 @@ impl Subscription {
     }
 
     /// The response body as it is. A refusal is [`io::ErrorKind::NotFound`].
-    async fn request(
-        cluster: &Cluster,
-        peer: &Peer,
-        path: &str,
-        query: Query,
-        response_timeout: Duration,
-    ) -> io::Result<Self> {
+    async fn request(cluster: &Cluster, peer: &Peer, path: &str, query: Query) -> io::Result<Self> {
         let peers = cluster.peers.clone();
         let edge = peer.id.clone();
-        let sent = timeout(response_timeout, peers.send(peer, path, query)).await?;
+        let sent = timeout(READ_TIMEOUT, peers.send(peer, path, query)).await?;
         let (response, route) = sent.map_err(io::Error::other)?;
         let response = response.error_for_status().map_err(|error| io::Error::new(io::ErrorKind::NotFound, error))?;
         let backlog_len = match response.headers().get(BACKLOG_HEADER) {

@@ -37,7 +37,7 @@ pub(crate) use channel::{HeldWindow, PREROLL_MS, Purpose};
 pub(crate) use channels::Channels;
 pub(crate) use choice::Format;
 pub(crate) use gzip::gzip;
-pub(crate) use peers::{KeyframeQuery, PEER_PATH};
+pub(crate) use peers::PEER_PATH;
 pub(crate) use playlist::parse_layout;
 pub(crate) use push::{PushCursor, PushedUpdate};
 pub(crate) use serve::{Directives, Freshness, Opening};

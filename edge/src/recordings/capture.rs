@@ -197,22 +197,20 @@ impl Capture {
     }
 
     fn update_bounds(&mut self, work: &RecordingWork) {
-        if let Some(details) = &work.details {
-            self.cursor.started_ms = details.started_ms;
-            self.cursor.bounds = details.bounds;
-            if let Some(ended) = &details.ended {
-                self.cursor.observe_publish(ended.placement.epoch, ended.placement.since_ms);
-                self.cursor.ended_epoch = Some(ended.placement.epoch);
-                self.ended = Some(ended.clone());
-            }
+        let details = &work.details;
+        self.cursor.started_ms = details.started_ms;
+        self.cursor.bounds = details.bounds;
+        if let Some(ended) = &details.ended {
+            self.cursor.observe_publish(ended.placement.epoch, ended.placement.since_ms);
+            self.cursor.ended_epoch = Some(ended.placement.epoch);
+            self.ended = Some(ended.clone());
         }
         if work.task != RecordingTask::Record && self.deadline.is_none() {
             // A stop for a quota or a full disk comes without a time. Only an edge that was recording may assume now.
             let now_ms = kit::clock::unix_ms();
-            let reported = work.details.as_ref().and_then(|details| details.stopped_ms);
             let noticed = self.subscription.as_ref().map(|_| now_ms);
             let publish_ended = self.ended.as_ref().map(|ended| ended.ended_ms);
-            self.cursor.stopped_ms = reported.or(noticed).or(publish_ended);
+            self.cursor.stopped_ms = details.stopped_ms.or(noticed).or(publish_ended);
             self.is_complete = self.cursor.stopped_ms.is_none_or(|ms| ms + WINDOW_AGE_MAX_MS < now_ms);
             self.batch.set_cut(None);
             self.deadline = Some(Instant::now() + LAST_SEGMENT_TIMEOUT);

@@ -105,14 +105,14 @@ async fn conclude(
     work: &RecordingWork,
     capture: Option<&Capture>,
 ) -> anyhow::Result<Option<Outcome>> {
-    if work.details.as_ref().is_some_and(|details| details.hold) {
+    if work.details.hold {
         return Ok(None);
     }
     let pending = capture.is_some_and(|capture| capture.expects_last_segment() || capture.batch.waiting() > 0);
     match work.task {
         RecordingTask::Finish if !pending => {
-            let revision = work.details.as_ref().map(|details| details.revision);
-            let rollover = work.details.as_ref().and_then(|details| details.stopped_ms.zip(details.bounds.next));
+            let revision = Some(work.details.revision);
+            let rollover = work.details.stopped_ms.zip(work.details.bounds.next);
             let rollover = rollover.map(|(cut_ms, next)| (cut_ms, shared.store.recording(&work.stream, next)));
             let Completed { duration_ms, bytes, gaps, dates_ms } = folder.complete(rollover).await?;
             tracing::info!(stream.id = %work.stream, recording = %work.id, duration_ms, gaps, "recording complete");

@@ -230,7 +230,7 @@ impl Scheduler {
         let spans = status.spans.clone();
         let held = status.held.clone();
         let response = self.cluster.control.recordings(&self.request(status, intent)).await;
-        let RecordingsResponse { work, discard, marker, wrong_store, checks_saved, awaited } = match response {
+        let RecordingsResponse { work, discard, marker, wrong_store, awaited } = match response {
             Ok(response) => response,
             Err(error) => {
                 // If another edge has taken over meanwhile, both save the same segments.
@@ -240,6 +240,7 @@ impl Scheduler {
         };
         self.shared.store.expect(marker);
         self.set_wrong_store(wrong_store);
+        let checks_saved = !checks.is_empty();
         if checks_saved {
             self.checks.set_saved(checks);
         }

@@ -183,7 +183,7 @@ async fn replication_needs_a_ticket() {
     let world = World::with_segments(1, &[]).await;
     let own = world.viewer(0, "").await;
     for resource in
-        ["hls/cam/status", "hls/cam/events", "hls/cam/keyframe", "renditions/cam", "subscriptions/cam/frames"]
+        ["hls/cam/status", "hls/cam/events", "subscriptions/cam/keyframe", "renditions/cam", "subscriptions/cam/frames"]
     {
         let path = format!("/internal/v1/{resource}");
         refused(world.get(0, &path).await, 404, "route-not-found").await;

@@ -64,13 +64,13 @@ async fn a_value_is_good_for_its_stream_and_as_it_was_made() {
     let (_, value) = own.split_once("?v=").unwrap();
     world.truth.add_stream("cam2", Visibility::Private);
     world.truth.live_on(world.node(), "cam2", 1);
-    refused(world.get(0, &format!("/live/cam2.m3u8?v={value}")).await, 401, "token-invalid").await;
+    refused(world.get(0, &format!("/live/cam2.fmp4.m3u8?v={value}")).await, 401, "token-invalid").await;
     refused(world.get(0, &format!("/live/cam2.1.0.ts?v={value}")).await, 401, "token-invalid").await;
     let mut damaged = value.to_owned();
     let last = damaged.pop().unwrap();
     damaged.push(if last == 'A' { 'B' } else { 'A' });
     for bad in [damaged.as_str(), "x", &value[1..], &"A".repeat(4_000)] {
-        refused(world.get(0, &format!("/live/cam.m3u8?v={bad}")).await, 401, "token-invalid").await;
+        refused(world.get(0, &format!("/live/cam.fmp4.m3u8?v={bad}")).await, 401, "token-invalid").await;
     }
 }
 

@@ -85,7 +85,4 @@ async fn a_cue_takes_the_detour_and_is_never_sent_twice() {
     // This cue may have arrived.
     refused(post(Reply::Close).await, 503, "dependency-unavailable").await;
     assert_eq!(direct.count("/cues/"), 0);
-    // A control-api of version 0.4 refuses it.
-    let response = post(Reply::json(400, &json!({}))).await;
-    assert_eq!(response.json::<Value>().await.unwrap(), json!({ "id": "direct" }));
 }

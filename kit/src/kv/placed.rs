@@ -38,12 +38,11 @@ pub fn list<'a>(streams: impl IntoIterator<Item = &'a StreamId>) -> Cmd {
     streams.into_iter().fold(Cmd::on("SADD", keys::PLACED), |add, stream| add.arg(stream.as_str()))
 }
 
-/// Reads the placements of all listed streams, and of `others`. The cost does not depend on what else Redis holds.
-pub async fn read_all(kv: &Kv, others: Vec<StreamId>) -> Result<Vec<(StreamId, Option<Placement>)>, KvError> {
+/// Reads the placements of all listed streams. The cost does not depend on what else Redis holds.
+pub async fn read_all(kv: &Kv) -> Result<Vec<(StreamId, Option<Placement>)>, KvError> {
     let listed = kv.one(Cmd::on("SMEMBERS", keys::PLACED)).await?.texts()?;
-    let mut streams: Vec<_> = listed.iter().filter_map(|name| StreamId::parse(name).ok()).chain(others).collect();
+    let mut streams: Vec<_> = listed.iter().filter_map(|name| StreamId::parse(name).ok()).collect();
     streams.sort_unstable();
-    streams.dedup();
     let mut placements = Vec::with_capacity(streams.len());
     for page in streams.chunks(PAGE_LEN) {
         for reply in kv.run(page.iter().map(|stream| Cmd::get(&keys::placement(stream))).collect()).await? {

@@ -13,7 +13,7 @@ pub struct ForwardRequest {
     pub query: Option<String>,
     /// The sender's bearer token for this path, which the other edge verifies.
     pub ticket: String,
-    /// Makes it a POST request, which only cues use. A control-api of version 0.4 refuses their path with 400.
+    /// Makes it a POST request, which only cues use.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub body: Option<Vec<u8>>,
 }

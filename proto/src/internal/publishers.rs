@@ -47,10 +47,8 @@ pub struct StandbyRequest {
     pub backup: bool,
     pub state: StandbyState,
     /// It sends the same frames as the publisher on air.
-    #[serde(default)]
     pub twin: bool,
     /// The publisher that has stopped, as the standby's edge sees it. A failed edge cannot report that itself.
-    #[serde(default)]
     pub stalled: Option<SessionId>,
 }
 

@@ -1,4 +1,4 @@
-//! What edges and control-api exchange about recordings. Fields with defaults are absent from older versions.
+//! What edges and control-api exchange about recordings.
 
 use crate::{
     access::Interval,
@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 /// `POST` asks an edge to write a segment to its store and read it back. The response is its `Option<StorageProblem>`.
 pub const STORE_PROBE_PATH: &str = "/internal/v1/store-probe";
 
-/// `POST /internal/v1/recordings`: reports progress, renews the edge's leases and asks for more work. The response is a [`RecordingsResponse`].
+/// The part `recordings` of a [`WorkRequest`](super::WorkRequest): reports progress, renews the edge's leases and asks for more work. The response is a [`RecordingsResponse`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecordingsRequest {
     pub edge: EdgeId,
@@ -27,7 +27,6 @@ pub struct RecordingsRequest {
 
 /// An edge's capacity, spool and view of the store.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
 pub struct RecorderStatus {
     /// How many more recordings it takes with this request if no other edge does.
     pub capacity: u64,
@@ -36,7 +35,6 @@ pub struct RecorderStatus {
     /// It is shutting down and gives up its leases.
     pub leaving: bool,
     /// It is about to exit, and takes the recordings of the streams in `checks` from any other edge, which may be exiting too.
-    #[serde(default)]
     pub rescuing: bool,
     /// The SHA-256 of the marker that identifies its store, once read.
     pub marker: Option<String>,
@@ -86,7 +84,6 @@ pub struct PublisherCheck {
     /// The publisher has left, and this is the last report.
     pub closed: bool,
     /// The previous publisher, if this one's segments have continued at its last frame.
-    #[serde(default)]
     pub continues: Option<SessionId>,
 }
 
@@ -143,9 +140,6 @@ pub struct RecordingsResponse {
     pub marker: Option<String>,
     /// The edge's marker is not the cluster's.
     pub wrong_store: bool,
-    /// The request had [`RecorderStatus::checks`], and they were stored.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub checks_saved: bool,
     /// Those of [`RecorderStatus::held`] that the edge must go on keeping, because their recording has not begun.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub awaited: Vec<SessionId>,
@@ -159,8 +153,7 @@ pub struct RecordingWork {
     /// Grows with every edge that takes it.
     pub turn: u64,
     pub task: RecordingTask,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub details: Option<WorkDetails>,
+    pub details: WorkDetails,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -176,13 +169,11 @@ pub struct WorkDetails {
     pub hold: bool,
     /// A publish that ended lately, whose last segments no edge has captured.
     pub ended: Option<EndedPublish>,
-    #[serde(default)]
     pub bounds: RecordingBounds,
 }
 
 /// Where a recording starts and ends, besides its start and stop. Times are Unix milliseconds.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
 pub struct RecordingBounds {
     /// Media that was received earlier must not be recorded.
     pub not_before_ms: u64,
@@ -218,9 +209,6 @@ pub struct RecordingAccessRequest {
     pub stream: StreamId,
     pub recording: RecordingId,
     pub token: Option<TokenId>,
-    /// The edge obeys [`RecordingAccess::interval`]. One of version 0.4 does not, and is refused what would need it.
-    #[serde(default)]
-    pub applies_interval: bool,
 }
 
 /// What the access rule gives the caller of a recording.
@@ -240,7 +228,6 @@ pub struct RecordingAccess {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub interval: Option<Interval>,
     /// Changes with its uploaded captions. Zero if it never had any.
-    #[serde(default)]
     pub captions_revision: u64,
 }
 
@@ -262,7 +249,7 @@ pub struct CaptionUploads {
 pub const TIMELINE_PAGE_LEN: usize = 32;
 /// Stands for all recordings of a stream in [`crate::viewer::playback_id`].
 pub const ALL_RECORDINGS: RecordingId = RecordingId::from_bytes([0; 16]);
-/// Stands for the recordings of a clip in [`crate::viewer::playback_id`]. An edge of version 0.4 takes it for an unknown recording.
+/// Stands for the recordings of a clip in [`crate::viewer::playback_id`].
 pub const CLIP_RECORDINGS: RecordingId = RecordingId::from_bytes([0xff; 16]);
 
 /// `POST /internal/v1/recordings:timeline`. The response is a page of [`TimelineEntry`], oldest first, not filtered by access rights.

@@ -26,7 +26,7 @@ pub fn source_hash(stream: &StreamId) -> String {
     sha256_hex(format!("source {stream}").as_bytes())
 }
 
-/// `POST /internal/v1/sources`: renews the leases of the edge, and takes more. The response lists all its [`SourceWork`].
+/// The part `sources` of a [`WorkRequest`](super::WorkRequest): renews the leases of the edge, and takes more. The response lists all its [`SourceWork`].
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SourcesRequest {
     pub zone: Option<String>,
@@ -53,9 +53,8 @@ pub struct SourceWork {
     pub stream: StreamId,
     pub input: SourceInput,
     pub backup: bool,
-    /// Changes whenever the source is set. A control-api of version 0.3 omits it.
-    #[serde(default)]
-    pub revision: Option<u64>,
+    /// Changes whenever the source is set.
+    pub revision: u64,
     /// The session in which the previous edge publishes it.
     pub replaces: Option<SessionId>,
     /// Another edge is taking it over. This one continues meanwhile, but does not reconnect.

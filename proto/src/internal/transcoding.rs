@@ -1,4 +1,4 @@
-//! `POST /internal/v1/transcoding`: an edge asks what its live streams may have transcoded.
+//! The part `transcoding` of a [`WorkRequest`](super::WorkRequest): an edge asks what its live streams may have transcoded.
 
 use crate::{
     StreamId, UserId,
@@ -17,6 +17,8 @@ impl TranscodingRequest {
 }
 
 /// The response is a list of these. It leaves out streams that do not exist.
+///
+/// The optional fields are `None` in what an edge assumes until control-api has responded.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TranscodingPolicy {
     pub stream: StreamId,
@@ -24,13 +26,10 @@ pub struct TranscodingPolicy {
     pub ladder: Vec<Rendition>,
     /// False if encoding this stream's video would exceed its owner's quota.
     pub allowed: bool,
-    /// Accounts share an edge's budget. A control-api of version 0.2 leaves this out.
-    #[serde(default)]
+    /// Accounts share an edge's budget.
     pub owner: Option<UserId>,
-    /// The stream's own setting, or else the installation's. A control-api of version 0.2 leaves this out.
-    #[serde(default)]
+    /// The stream's own setting, or else the installation's.
     pub latency: Option<Latency>,
-    /// The stream's own setting, or else the installation's. A control-api of version 0.3 leaves this out.
-    #[serde(default)]
+    /// The stream's own setting, or else the installation's.
     pub video: Option<VideoMode>,
 }

@@ -6,7 +6,7 @@ use super::{
 };
 use serde::{Deserialize, Serialize};
 
-/// The parts that are due. Each also has a route of its own, `/internal/v1/{part}`, which version 0.3 uses.
+/// The parts that are due.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct WorkRequest {
     pub sources: Option<SourcesRequest>,

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 impl Scene {
     pub(super) async fn standby_with(&self, session: SessionId, fields: Value) -> StandbyAnswer {
         let request = json!({ "stream": self.stream, "session": session, "edge": self.edge.id(), "protocol": "rtmp",
-            "credential": self.key, "client": "198.51.100.5", "backup": true, "state": "connecting" });
+            "credential": self.key, "client": "198.51.100.5", "backup": true, "state": "connecting", "twin": false });
         self.edge
             .post(self.control(), "/internal/v1/publishers:standby", &merged(request, &fields))
             .await

@@ -12,7 +12,7 @@ use proto::{
 use serde_json::{Value, json};
 
 pub(super) async fn access(scene: &Scene, stream: &str, recording: RecordingId, token: &Value) -> RecordingAccess {
-    let body = json!({ "stream": stream, "recording": recording, "token": token, "applies_interval": true });
+    let body = json!({ "stream": stream, "recording": recording, "token": token });
     scene.edge.post(scene.control(), "/internal/v1/recordings:access", &body).await.is(200).read()
 }
 

@@ -22,7 +22,7 @@ impl Scene {
         let whole = json!({ "stream": self.stream, "session": SessionId::from_bytes([1; 16]), "checked_ms": at(201),
             "audio_ms": at(200), "video_ms": at(200), "segment_ms": at(198), "holes": [], "closed": false });
         let status = json!({ "capacity": 0, "checks": [merged(whole, changes)] });
-        assert_eq!(self.report_status(edge, status).await["checks_saved"], true);
+        self.report_status(edge, status).await;
     }
 
     /// The recording begins with a preroll of 10 s.

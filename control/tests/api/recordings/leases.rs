@@ -4,6 +4,7 @@ use crate::{edge::Edge, media::Scene};
 use proto::{
     RecordingId,
     api::{RecordingProblem, RecordingState},
+    internal::RecorderStatus,
 };
 use serde_json::{Value, json};
 
@@ -21,9 +22,15 @@ pub(super) fn batch(id: RecordingId, changes: Value) -> Value {
 
 impl Scene {
     pub(super) async fn send_report(&self, edge: &'static str, status: Value, finished: Value) -> Value {
-        let status = merged(json!({ "capacity": 200, "delete_room": 16, "marker": "shared" }), status);
+        let usual = RecorderStatus {
+            capacity: 200,
+            delete_room: 16,
+            marker: Some("shared".into()),
+            ..RecorderStatus::default()
+        };
+        let status = merged(json!(usual), status);
         let body = json!({ "edge": edge, "room": 4, "status": status, "finished": finished });
-        Edge::named(edge).post(self.control(), "/internal/v1/recordings", &body).await.is(200).body
+        Edge::named(edge).work(self.control(), "recordings", &body).await.is(200).body
     }
 
     pub(super) async fn report_status(&self, edge: &'static str, status: Value) -> Value {

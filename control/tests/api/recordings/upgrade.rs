@@ -58,7 +58,6 @@ async fn gets(pg: &Pg, row: &tokio_postgres::Row) -> Option<Value> {
         stream: StreamId::parse(row.get("stream_id")).unwrap(),
         recording: RecordingId::from_uuid(row.get("id")),
         token: row.get::<_, Option<uuid::Uuid>>("token").map(TokenId::from_uuid),
-        applies_interval: true,
     };
     let access = playback::access(pg, &request).await.unwrap();
     assert_eq!(access.interval, None);

@@ -8,7 +8,7 @@ use crate::{
 };
 use proto::{
     StreamId,
-    internal::{WorkResponse, source_hash},
+    internal::{RecorderStatus, WorkResponse, source_hash},
 };
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -150,9 +150,9 @@ async fn one_exchange_has_all_parts_and_survives_the_failure_of_one() {
     let scene = Scene::start("public").await;
     let mut all = request(&scene.stream, false, None);
     all["transcoding"] = json!({ "streams": [scene.stream] });
-    all["recordings"] = json!({ "edge": scene.edge.id(), "room": 4, "status": {} });
+    all["recordings"] = json!({ "edge": scene.edge.id(), "room": 4, "status": RecorderStatus::default() });
     for (edge, outputs) in [(json!(scene.edge.id()), Some(vec![])), (json!("edge-other"), None)] {
-        all["outputs"] = json!({ "edge": edge, "room": 4 });
+        all["outputs"] = json!({ "edge": edge, "room": 4, "leaving": false });
         let response: WorkResponse = scene.edge.post(scene.control(), "/internal/v1/work", &all).await.is(200).read();
         assert_eq!(
             (response.outputs, response.sources, response.transcoding.unwrap().len()),
@@ -199,9 +199,14 @@ async fn a_camera_that_does_not_record_and_a_filling_disk_are_problems() {
     assert!(lists("no edge has taken its recording").await);
     database.run("UPDATE recordings SET lease_until = now() + interval '1 minute'").await;
     assert!(!lists("not_recording").await);
-    let status = json!({ "capacity": 4, "delete_room": 4, "store_room_bytes": 3_600_000_000_u64 });
+    let status = RecorderStatus {
+        capacity: 4,
+        delete_room: 4,
+        store_room_bytes: Some(3_600_000_000),
+        ..RecorderStatus::default()
+    };
     let report = json!({ "edge": scene.edge.id(), "room": 4, "status": status });
-    scene.edge.post(scene.control(), "/internal/v1/recordings", &report).await.is(200);
+    scene.edge.work(scene.control(), "recordings", &report).await.is(200);
     assert!(lists("disk_filling").await);
     scene.stop().await;
 }

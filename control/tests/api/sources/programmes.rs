@@ -62,9 +62,7 @@ impl Channel {
     async fn schedule(&self) -> Schedule {
         let scene = &self.scene;
         let request = json!(SourcesRequest::default());
-        let work = async || {
-            scene.edge.post(scene.control(), "/internal/v1/sources", &request).await.read::<Vec<SourceWork>>().pop()
-        };
+        let work = async || scene.edge.work(scene.control(), "sources", &request).await.read::<Vec<SourceWork>>().pop();
         let SourceInput::Recordings(schedule) = until("an edge has it", work).await.input else { panic!("an address") };
         schedule
     }
@@ -241,7 +239,7 @@ async fn a_programme_that_a_transfer_takes_off_the_air_says_so() {
         scene.control().post(&scene.path(":transfer"), Some(&channel.admin), json!({ "email": to.email })).await.is(200)
     };
     transfer(&scene.control().user("bob").await).await;
-    scene.edge.post(scene.control(), "/internal/v1/sources", &json!(SourcesRequest::default())).await.is(200);
+    scene.edge.work(scene.control(), "sources", &json!(SourcesRequest::default())).await.is(200);
     let source = channel.source().await;
     assert_eq!(source.skipped[0].reason, SkipReason::OtherOwner);
     assert!(source.error.unwrap().contains("transfer"));

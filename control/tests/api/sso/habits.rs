@@ -133,8 +133,7 @@ async fn tabs_are_independent_and_their_cookies_are_bounded() {
     browser.begin().await;
     let flow = browser.begin().await;
     assert_eq!(flow["prompt"], "login", "until a sign-in succeeds");
-    browser.cookies.retain(|cookie| !cookie.starts_with("ks_oidc_"));
-    browser.finish(&flow, ann(json!({})), json!({})).await.expect("the cookie of version 0.4 is enough");
+    browser.finish(&flow, ann(json!({})), json!({})).await.unwrap();
     assert!(!browser.begin().await.contains_key("prompt"));
     test.stop().await;
 }

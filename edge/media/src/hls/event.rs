@@ -192,8 +192,7 @@ impl Event {
             header.gop = number(body)?;
             header.gop_start = time(body)?;
             header.gaps = number(body)?;
-            // An edge of 0.3 does not send it.
-            header.init_run = body.try_get_u32().unwrap_or(header.run);
+            header.init_run = body.try_get_u32()?;
         }
         Ok(Self::Part { header, part, last })
     }

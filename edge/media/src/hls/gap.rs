@@ -23,7 +23,7 @@ const NULL_PAYLOAD: &[u8] = &[0xFF; 184];
 pub enum GapListing {
     #[default]
     Listed,
-    /// Sequence numbers count only the gaps from before the player joined. Until the next dropout, they are those of an edge of 0.4.
+    /// Sequence numbers count only the gaps from before the player joined.
     Omitted { counted: u32 },
 }
 

@@ -65,7 +65,7 @@ fn take_label<T>(file: &mut &str, parse: impl Fn(&str) -> Option<T>) -> Option<T
     parse(label).inspect(|_| *file = rest)
 }
 
-/// Events use these names too. Edges of 0.3 skip the copy's, because they do not know it.
+/// Events use these names too.
 pub(super) fn rendition_label(name: Rendition) -> &'static str {
     if name == Rendition::Source { COPY } else { name.as_str() }
 }

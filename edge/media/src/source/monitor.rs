@@ -71,8 +71,6 @@ impl Payload for Mark {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Heartbeat {
     Reading,
-    /// An edge of version 0.4 is not reading the encoder, because its node is failing over.
-    Blocked,
     Frame(Mark),
 }
 
@@ -80,8 +78,7 @@ impl Heartbeat {
     pub fn write(self, out: &mut Vec<u8>) {
         let (kind, millis, fingerprint) = match self {
             Self::Reading => (0, 0, 0),
-            Self::Blocked => (1, 0, 0),
-            Self::Frame(mark) => (2, mark.dts.millis(), mark.fingerprint),
+            Self::Frame(mark) => (1, mark.dts.millis(), mark.fingerprint),
         };
         out.put_u8(kind);
         out.put_i64(millis);
@@ -96,11 +93,7 @@ impl Heartbeat {
         let kind = input.get_u8();
         let millis = input.get_i64();
         let fingerprint = input.get_u64();
-        Some(match kind {
-            1 => Self::Blocked,
-            2 => Self::Frame(Mark { dts: ms(millis), fingerprint }),
-            _ => Self::Reading,
-        })
+        Some(if kind == 1 { Self::Frame(Mark { dts: ms(millis), fingerprint }) } else { Self::Reading })
     }
 }
 
@@ -124,7 +117,6 @@ pub struct Monitor {
     offset: Option<MediaTime>,
     usual_lead: MediaTime,
     has_advanced: bool,
-    is_blocked: bool,
     /// `None` before the first heartbeat, so an edge that was never reachable is never judged.
     silent_ticks: Option<u32>,
     late_ticks: u32,
@@ -147,9 +139,8 @@ impl Monitor {
 
     pub fn receive(&mut self, heartbeat: Heartbeat) {
         self.silent_ticks = Some(0);
-        match heartbeat {
-            Heartbeat::Reading | Heartbeat::Blocked => self.is_blocked = heartbeat == Heartbeat::Blocked,
-            Heartbeat::Frame(mark) => self.has_advanced |= mark.append_to(&mut self.active),
+        if let Heartbeat::Frame(mark) = heartbeat {
+            self.has_advanced |= mark.append_to(&mut self.active);
         }
     }
 
@@ -168,8 +159,8 @@ impl Monitor {
             }
             self.usual_lead = self.lead().max(self.usual_lead - LEAD_DECAY_PER_TICK).clamp(MediaTime::ZERO, LEAD_MAX);
         }
-        let expected = if self.is_blocked { LEAD_MAX } else { self.usual_lead };
-        self.late_ticks = if self.lead() > expected + LEAD_TOLERANCE { self.late_ticks.saturating_add(1) } else { 0 };
+        self.late_ticks =
+            if self.lead() > self.usual_lead + LEAD_TOLERANCE { self.late_ticks.saturating_add(1) } else { 0 };
     }
 
     /// The offset between the two feeds, if they have enough frames in common.
@@ -258,10 +249,9 @@ mod tests {
     }
 
     #[test]
-    fn a_stalled_feed_is_replaced_but_a_nodes_failover_gets_two_seconds() {
-        let stalled = |state| run(Monitor::new(false), true, |tick| tick, |tick| Some((tick.min(100), state)));
-        assert_eq!(stalled(Heartbeat::Reading), Some((107, Failure::Feed)));
-        assert_eq!(stalled(Heartbeat::Blocked), Some((147, Failure::Feed)));
+    fn a_stalled_feed_is_replaced() {
+        let stalled = |tick: u32| reading(tick.min(100));
+        assert_eq!(run(Monitor::new(false), true, |tick| tick, stalled), Some((107, Failure::Feed)));
     }
 
     #[test]

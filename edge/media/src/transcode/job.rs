@@ -33,7 +33,6 @@ pub struct VideoProfile {
     pub interlaced: bool,
     pub webrtc_safe: bool,
     /// It is not H.264.
-    #[serde(default)]
     pub needs_copy: bool,
 }
 
@@ -78,7 +77,6 @@ pub struct Output {
     pub info: RenditionInfo,
     /// The upper limit. Simple content takes less.
     pub kbps: u32,
-    #[serde(default)]
     pub preset: Preset,
 }
 
@@ -315,14 +313,5 @@ mod tests {
         let job = |copy| Job::Renditions { source, outputs: vec![copy], start_ms: 0 };
         let copy = source.webrtc_copies().into_iter().find(|copy| job(*copy).cost() <= 1_000).unwrap();
         assert_eq!((copy.info.height, job(copy).is_required()), (720, true));
-    }
-
-    #[test]
-    fn job_of_an_older_edge_has_no_size() {
-        let job = serde_json::from_str(r#"{"video":{"container":"flv","deinterlace":false}}"#);
-        assert_eq!(
-            job.ok(),
-            Some(Job::Video { container: Container::Flv, deinterlace: false, size: None, frame_rate: None })
-        );
     }
 }

@@ -40,7 +40,6 @@ pub struct Bounds {
     pub client: Option<IpAddr>,
     /// The viewer gets no media that was received earlier, in Unix milliseconds.
     pub not_before_ms: u64,
-    #[serde(default)]
     pub seat: SeatClaim,
 }
 

@@ -4,7 +4,7 @@
 
 use super::{Peer, Peers, is_from};
 use proto::{EdgeId, internal::ForwardRequest};
-use reqwest::{Response, StatusCode};
+use reqwest::Response;
 use serde::Serialize;
 use std::{pin::pin, sync::Arc, time::Duration};
 use tokio::time::{sleep, timeout};
@@ -60,8 +60,6 @@ impl Peers {
             for request in self.control.forwards(&forward) {
                 match request.send().await {
                     Ok(response) if is_from(&response, peer) => return Ok(response),
-                    // A control-api of version 0.4 has refused it.
-                    Ok(response) if response.status() == StatusCode::BAD_REQUEST => {}
                     Ok(response) => anyhow::bail!("control-api responded with {}", response.status()),
                     Err(error) if error.is_connect() => {}
                     Err(error) => return Err(error.into()),

@@ -157,11 +157,7 @@ async fn served_elsewhere(cluster: &Cluster, sessions: &[Arc<Session>]) -> HashM
     for ids in owned.chunks(KEYS_PER_REQUEST) {
         let reads = ids.iter().map(|id| Cmd::get(&keys::hls_seen(id))).collect();
         let Ok(replies) = cluster.kv.run(reads).await else { break };
-        found.extend(ids.iter().zip(replies).filter_map(|(id, reply)| match reply.text()? {
-            // Edges of 0.3 announce no time.
-            "1" => Some((*id, kit::clock::unix_ms())),
-            time => Some((*id, time.parse().ok()?)),
-        }));
+        found.extend(ids.iter().zip(replies).filter_map(|(id, reply)| Some((*id, reply.text()?.parse().ok()?))));
     }
     found
 }

@@ -316,7 +316,7 @@ mod tests {
         let sealed = request.seal(&ours).unwrap();
         assert!(sealed.len() <= 512, "{}", sealed.len());
         // The events of HLS have no higher numbers.
-        let known = Some(KnownSegments { start: 1 << 43, end: 1 << 43 });
+        let known = KnownSegments { start: 1 << 43, end: 1 << 43 };
         let hls = Request { track: "hls".into(), query: PeerTrack::Hls { recorded: false, known }.query(), ..request };
         assert!(hls.seal(&ours).unwrap().len() <= 512);
         let opens = |keys, now| Request::open(&sealed, keys, now).is_some();

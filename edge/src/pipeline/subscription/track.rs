@@ -21,8 +21,7 @@ pub(crate) enum PeerTrack {
     /// The audio tracks, and the main video or its H.264 copy, from the newest keyframe on.
     H264,
     /// The window of HLS segments, and then its events. `recorded`: it must keep enough for the successor of the subscriber's recording.
-    /// An edge of version 0.4 sends no `known`, and cannot read a [`Feed::deferred`](super::Feed::deferred).
-    Hls { recorded: bool, known: Option<KnownSegments> },
+    Hls { recorded: bool, known: KnownSegments },
     /// The original transport stream of this SRT publisher.
     Mpegts(SessionId),
     /// This publisher's [`Heartbeat`](media::source::Heartbeat)s, for its standby.
@@ -57,7 +56,8 @@ impl PeerTrack {
         let known = query.known_from.zip(query.known_to).map(|(start, end)| KnownSegments { start, end });
         let mut all = [Self::Frames { resume_ms }, Self::Renditions, Self::H264, Self::Pace]
             .into_iter()
-            .chain([Self::Hls { recorded, known }, Self::Keyframe { from_ms }])
+            .chain([Self::Keyframe { from_ms }])
+            .chain(known.map(|known| Self::Hls { recorded, known }))
             .chain(publisher.map(Self::Mpegts))
             .chain(publisher.map(Self::Heartbeat));
         all.find(|track| (track.query().version, track.name()) == (version, name))
@@ -66,9 +66,9 @@ impl PeerTrack {
     /// What the publisher's edge owes a subscriber.
     pub(crate) const fn pace(self) -> Pace {
         match self {
-            // An edge of version 0.4 shows its WebRTC viewers only by subscribing to the renditions.
-            Self::Pace | Self::Renditions => Pace::Node,
+            Self::Pace => Pace::Node,
             Self::Frames { .. }
+            | Self::Renditions
             | Self::H264
             | Self::Hls { recorded: false, .. }
             | Self::Mpegts(_)
@@ -99,7 +99,7 @@ impl PeerTrack {
             if let Self::Mpegts(publisher) | Self::Heartbeat(publisher) = self { Some(publisher) } else { None };
         let from_ms = if let Self::Keyframe { from_ms } = self { from_ms } else { 0 };
         let resume_ms = if let Self::Frames { resume_ms } = self { resume_ms } else { None };
-        let known = if let Self::Hls { known, .. } = self { known } else { None };
+        let known = if let Self::Hls { known, .. } = self { Some(known) } else { None };
         Query {
             version: if self.has_messages() { 2 } else { 1 },
             recorded: matches!(self, Self::Hls { recorded: true, .. }),
@@ -124,8 +124,8 @@ mod tests {
             PeerTrack::Frames { resume_ms: None },
             PeerTrack::Frames { resume_ms: Some(1_000) },
             PeerTrack::H264,
-            PeerTrack::Hls { recorded: true, known: None },
-            PeerTrack::Hls { recorded: false, known: Some(KnownSegments { start: 3, end: 9 }) },
+            PeerTrack::Hls { recorded: true, known: KnownSegments::default() },
+            PeerTrack::Hls { recorded: false, known: KnownSegments { start: 3, end: 9 } },
             PeerTrack::Renditions,
             PeerTrack::Mpegts(publisher),
         ] {

@@ -30,8 +30,8 @@ const PROBLEM: u8 = 0;
 pub(crate) struct JobQuery {
     /// A [`Job`] as JSON.
     job: String,
-    /// A [`TranscodingJob`] as JSON. Edges of version 0.2 neither send nor read it.
-    claim: Option<String>,
+    /// A [`TranscodingJob`] as JSON.
+    claim: String,
 }
 
 pub(super) async fn run(
@@ -43,7 +43,7 @@ pub(super) async fn run(
     output: mpsc::Sender<Item>,
 ) -> Result<(), Problem> {
     let job = serde_json::to_string(&job).map_err(|_| Problem::Failed)?;
-    let query = JobQuery { job, claim: Some(serde_json::to_string(&claim).map_err(|_| Problem::Failed)?) };
+    let query = JobQuery { job, claim: serde_json::to_string(&claim).map_err(|_| Problem::Failed)? };
     for peer in candidates {
         // The body starts only when the job has been accepted, so a refusal loses no input.
         let (start, started) = oneshot::channel::<InputReceiver>();
@@ -100,16 +100,8 @@ impl Transcoder {
         if self.cluster.drain.started.is_cancelled() {
             return Err(ApiError::Leaving);
         }
-        let claim = match &query.claim {
-            Some(json) => serde_json::from_str(json).map_err(|error| ApiError::BadRequest(error.to_string()))?,
-            None => TranscodingJob {
-                stream: None,
-                owner: None,
-                required: job.is_required(),
-                millicores: job.cost(),
-                started_ms: kit::clock::unix_ms(),
-            },
-        };
+        let claim: TranscodingJob =
+            serde_json::from_str(&query.claim).map_err(|error| ApiError::BadRequest(error.to_string()))?;
         let stream = claim.stream.as_ref().filter(|_| claim.owner.is_none()).map(|id| self.streams.get(id));
         let policy = stream.transpose()?.map(|stream| self.policy(&stream));
         let run = self.start_here(job, claim, policy).map_err(|_| ApiError::EdgeFull)?;

@@ -62,13 +62,6 @@ pub(crate) struct StatusQuery {
     pub(super) viewers: bool,
 }
 
-#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct KeyframeQuery {
-    /// The keyframe must have been received at this time or later, in Unix milliseconds.
-    pub(crate) from_ms: u64,
-}
-
 /// Why an edge copies the window of another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum CopyPurpose {
@@ -90,12 +83,11 @@ impl Channels {
         self: &Arc<Self>,
         stream: &StreamId,
         recorded: bool,
-        known: Option<KnownSegments>,
+        known: KnownSegments,
         relay: bool,
     ) -> Option<Feed> {
-        let segments = known.unwrap_or_default();
         if !relay {
-            return self.events(stream, recorded, segments, None);
+            return self.events(stream, recorded, known, None);
         }
         let channel = self.open(stream).ok()?;
         let channels = self.clone();
@@ -104,9 +96,9 @@ impl Channels {
                 ready = channel.wait_for(RELAY_FETCH_DURATION_MAX, |state| state.feed().map(drop)) => ready?,
                 () = stalled(&channel.fetched, RELAY_TIMEOUT) => return None,
             }
-            channels.events(&channel.stream, recorded, segments, Some(channel.clone()))
+            channels.events(&channel.stream, recorded, known, Some(channel.clone()))
         };
-        if known.is_some() { Some(Feed::deferred(feed)) } else { feed.await }
+        Some(Feed::deferred(feed))
     }
 
     /// A relay's channel is `held` for as long as the subscriber stays.
@@ -313,7 +305,7 @@ impl Channels {
         // The second attempt is for a window whose segments differ from those of the other edge.
         let attempts = [channel.read(|state| Snapshot::of(&state.window)), Snapshot::default()];
         for own in attempts {
-            let track = PeerTrack::Hls { recorded: channel.is_recorded(), known: Some(own.segments) };
+            let track = PeerTrack::Hls { recorded: channel.is_recorded(), known: own.segments };
             let via = Via::Direct(&peer);
             let mut subscription = match purpose {
                 CopyPurpose::Follow => Subscription::through_relay(&self.cluster, via, &channel.stream, track).await?,

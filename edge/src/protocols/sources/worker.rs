@@ -147,7 +147,7 @@ impl Worker {
         let mut work = self.work.clone();
         let mut known = item.clone();
         let has_changed = move |now: &SourceWork| {
-            let was_set = known.revision.zip(now.revision).is_some_and(|(old, new)| old != new);
+            let was_set = known.revision != now.revision;
             let continues = match (running, &known.input, &now.input) {
                 (None, ..) if was_set => false,
                 (Some(playback), SourceInput::Recordings(old), SourceInput::Recordings(new))
@@ -157,7 +157,7 @@ impl Worker {
                 }
                 (_, old, new) => old == new,
             };
-            known = SourceWork { revision: now.revision.or(known.revision), ..now.clone() };
+            known = now.clone();
             !continues || now.backup != item.backup
         };
         let changed = async { work.wait_for(has_changed).await.is_ok() };

@@ -41,7 +41,7 @@ pub(crate) struct Recorded {
 
 impl Recorded {
     pub(crate) fn details(&mut self) -> &mut WorkDetails {
-        self.work.as_mut().unwrap().details.as_mut().unwrap()
+        &mut self.work.as_mut().unwrap().details
     }
 
     pub(super) fn respond(&mut self, request: &Request) -> Reply {
@@ -81,7 +81,7 @@ impl Recorded {
         }
         let mut work = Vec::from_iter(self.work.clone().filter(|_| self.edge == Some(request.edge)));
         for item in work.iter_mut().filter(|item| item.task == RecordingTask::Finish) {
-            item.details.as_mut().unwrap().hold = self.batches.values().any(|batch| batch.backlog > 0 && !batch.closed);
+            item.details.hold = self.batches.values().any(|batch| batch.backlog > 0 && !batch.closed);
         }
         let taken = self.untaken.len().min(self.status.capacity.try_into().unwrap());
         self.others.extend(self.untaken.drain(..taken));
@@ -92,6 +92,6 @@ impl Recorded {
         let marker = self.marker.take().or(self.status.marker.clone());
         self.marker.clone_from(&marker);
         let wrong_store = self.status.marker.is_some() && self.status.marker != marker;
-        RecordingsResponse { work, discard, marker, wrong_store, checks_saved: !self.status.checks.is_empty(), awaited }
+        RecordingsResponse { work, discard, marker, wrong_store, awaited }
     }
 }

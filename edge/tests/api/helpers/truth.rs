@@ -333,9 +333,9 @@ impl Truth {
         let mut known = self.known.lock().unwrap();
         let before = known.recording.work.take();
         let details = WorkDetails { started_ms: kit::clock::unix_ms(), ..WorkDetails::default() };
-        let (turn, mut details) = before.map_or((1, Some(details)), |work| (work.turn, work.details));
+        let (turn, mut details) = before.map_or((1, details), |work| (work.turn, work.details));
         if task != RecordingTask::Record {
-            details.as_mut().unwrap().stopped_ms.get_or_insert_with(kit::clock::unix_ms);
+            details.stopped_ms.get_or_insert_with(kit::clock::unix_ms);
         }
         known.recording.work =
             Some(RecordingWork { id, stream: StreamId::parse(stream).unwrap(), turn, task, details });

@@ -12,7 +12,7 @@ use media::format::flv::{Content, Tag};
 use proto::{
     RecordingId,
     fleet::EdgeInfo,
-    internal::{EndedPublish, PublisherCheck, RecordingTask, RecordingWork, StandbyAnswer, StandbyState},
+    internal::{EndedPublish, PublisherCheck, RecordingTask, RecordingWork, StandbyAnswer, StandbyState, WorkDetails},
     keys,
 };
 use std::{fs, time::Duration};
@@ -198,7 +198,7 @@ async fn an_edge_takes_hundreds_of_recordings() {
         stream: "cam".parse().unwrap(),
         turn: 1,
         task: RecordingTask::Record,
-        details: None,
+        details: WorkDetails::default(),
     };
     world.truth.recordings(|all| all.untaken = (1..=COUNT).map(work).collect());
     until("all run", || async { world.metric("keystone_edge_recordings ").await == Some(COUNT.into()) }).await;

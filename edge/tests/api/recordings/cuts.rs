@@ -337,7 +337,7 @@ async fn a_programme_repeats_only_the_frames_of_its_trim() {
         start_ms: kit::clock::unix_ms(),
         repeats: true,
     });
-    let work = SourceWork { stream, input, backup: false, revision: None, replaces: None, leaving: false };
+    let work = SourceWork { stream, input, backup: false, revision: 0, replaces: None, leaving: false };
     world.truth.recordings(|all| all.programme = Some(work));
     until("it is on air", || async { world.get(0, "/live/cam.flv").await.status() == 200 }).await;
     let mut numbers = Content::of(&watch(&world, 0, "", 30).await).numbers;

@@ -43,12 +43,10 @@ crate::debug_fields!(AnswerOptions<'_> { hosts, msid });
 pub struct Format {
     pub payload_type: u8,
     /// The RTX payload type (RFC 4588), if any. Browsers also use it for bandwidth probes.
-    #[serde(default)]
     pub retransmission: Option<u8>,
     /// The extension id of transport-wide sequence numbers, if the client offered them.
     pub transport_wide: Option<u8>,
     /// The video is VP8 instead of H.264.
-    #[serde(default)]
     pub vp8: bool,
 }
 

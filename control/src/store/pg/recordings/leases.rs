@@ -34,7 +34,7 @@ fn work(row: &Row) -> StoreResult<RecordingWork> {
         (false, true) => RecordingTask::Finish,
         (false, false) => RecordingTask::Record,
     };
-    read!(row, RecordingWork { task: task, details: Some(details(row)?), id, stream, turn })
+    read!(row, RecordingWork { task: task, details: details(row)?, id, stream, turn })
 }
 
 fn details(row: &Row) -> StoreResult<WorkDetails> {

@@ -42,7 +42,7 @@ fn lookup(token: TokenId) -> Option<String> {
 }
 
 pub async fn access(db: &impl Db, request: &RecordingAccessRequest) -> StoreResult<RecordingAccess> {
-    let RecordingAccessRequest { stream, recording, token, applies_interval } = request;
+    let RecordingAccessRequest { stream, recording, token } = request;
     let from = "FROM recordings r JOIN streams s ON s.id = r.stream_id";
     let condition = "WHERE r.stream_id = $1 AND r.id = $2 AND r.deleted_at IS NULL";
     let found = match token.and_then(|token| Some((token, lookup(token)?))) {
@@ -58,7 +58,7 @@ pub async fn access(db: &impl Db, request: &RecordingAccessRequest) -> StoreResu
             db.run(&sql, &[stream, recording]).await?.first(|row| answer(row, Some(Who::holding(*token))))?
         }
     };
-    Ok(found.filter(|access| *applies_interval || access.interval.is_none()).unwrap_or_default())
+    Ok(found.unwrap_or_default())
 }
 
 /// `None` if the credential was revoked.

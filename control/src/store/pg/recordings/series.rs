@@ -40,8 +40,8 @@ pub async fn add_bounds(db: &impl Db, periods: RolloverPeriods, work: &mut [Reco
     })?;
     let bounds: HashMap<RecordingId, _> = bounds.into_iter().collect();
     for item in work {
-        if let Some((details, bounds)) = item.details.as_mut().zip(bounds.get(&item.id)) {
-            details.bounds = *bounds;
+        if let Some(bounds) = bounds.get(&item.id) {
+            item.details.bounds = *bounds;
         }
     }
     Ok(())

@@ -138,7 +138,7 @@ impl Hls {
         limited: Option<IpAddr>,
     ) -> Result<RecordingAccess, ApiError> {
         let Self { cluster, lookups, admission, .. } = self;
-        let request = RecordingAccessRequest { stream: stream.clone(), recording, token, applies_interval: true };
+        let request = RecordingAccessRequest { stream: stream.clone(), recording, token };
         let changes = cluster.replica.changes(stream);
         let cached = lookups.recordings.get(&request).filter(|(_, at, _)| *at == changes);
         match (cached, limited) {
@@ -171,7 +171,7 @@ pub(super) fn anonymous_value(recording: RecordingId) -> Result<Viewer, ApiError
 
 fn check_value(value: &Viewer, recording: RecordingId, access: &RecordingAccess) -> Result<(), ApiError> {
     if value.session == playback_id(CLIP_RECORDINGS) {
-        return check_clip(value, access);
+        return check_clip(value);
     }
     if is_playback(value) && ![recording, ALL_RECORDINGS].map(playback_id).contains(&value.session) {
         return Err(ApiError::TokenInvalid(Fault::Unknown));
@@ -184,11 +184,7 @@ fn check_value(value: &Viewer, recording: RecordingId, access: &RecordingAccess)
     Ok(())
 }
 
-fn check_clip(value: &Viewer, access: &RecordingAccess) -> Result<(), ApiError> {
-    // A control-api of version 0.4 takes the clip for a play token, and names no interval.
-    if access.interval.is_none() {
-        return Err(ApiError::TokenInvalid(Fault::Unknown));
-    }
+fn check_clip(value: &Viewer) -> Result<(), ApiError> {
     if value.expires_at <= kit::clock::unix() {
         return Err(ApiError::TokenInvalid(Fault::Expired));
     }

@@ -23,27 +23,20 @@ pub(crate) struct Description {
     pub(crate) handle: String,
     pub(crate) client: IpAddr,
     pub(crate) credential: Credential,
-    /// The Unix time of its POST in milliseconds. Older edges omit it.
-    #[serde(default = "kit::clock::unix_ms")]
+    /// The Unix time of its POST in milliseconds.
     pub(crate) asked_ms: u64,
     /// The publisher connected with `backup=1`.
-    #[serde(default)]
     pub(crate) backup: bool,
     /// The rendition that a viewer has chosen.
-    #[serde(default)]
     pub(crate) rendition: Option<Rendition>,
     /// The viewer continues a broken session.
-    #[serde(default)]
     pub(crate) resumes: bool,
     /// The index of its audio track.
-    #[serde(default)]
     pub(crate) audio_track: u8,
-    #[serde(default)]
     pub(crate) bounds: Bounds,
     pub(super) fingerprints: Vec<String>,
     /// The edge is the DTLS client.
     pub(super) active: bool,
-    #[serde(default)]
     pub(super) repeats_last_flight: bool,
     /// The edge's certificate and key, which the client knows by their fingerprint.
     pub(super) certificate: (String, String),
