@@ -201,8 +201,7 @@ fn rerun(relation: Relation, periods: &Periods, recording: &RecordingFacts, prog
         return Err(Deny::Withdrawn);
     }
     let needs_consent = match programme.visibility {
-        // An edge of 0.4 plays a trimmed recording whole.
-        Visibility::Public | Visibility::Unlisted => !is_public || recording.trim.is_some(),
+        Visibility::Public | Visibility::Unlisted => !is_public,
         Visibility::Private => programme.has_audience && recording.is_draft,
     };
     if needs_consent && !programme.has_consent {

@@ -174,5 +174,5 @@ fn a_programme_needs_consent_for_what_is_closed_to_its_viewers() {
     let draft = RecordingFacts { is_draft: true, ..finished() };
     assert_eq!(reruns(Manager, draft), [needs_consent, needs_consent, whole, whole]);
     let replay = RecordingFacts { trim: Some(TRIM), ..finished() };
-    assert_eq!(reruns(Manager, replay), [needs_consent, trimmed, trimmed, trimmed]);
+    assert_eq!(reruns(Manager, replay), [trimmed; 4]);
 }

@@ -184,10 +184,7 @@ interface PickerProps {
 /** Why a recording is closed to the viewers of a public programme, if it is. */
 function restrictionOf(recording: Recording): string | undefined {
   if (recording.draft) return eventTexts.replay.draft;
-  if (recording.private || recording.stream_private) return common.visibility.private.label;
-  // Every replay has a trim, even if it is whole.
-  if (recording.published_for) return eventTexts.replay.title;
-  return recording.trim ? text.trimmed : undefined;
+  return recording.private || recording.stream_private ? common.visibility.private.label : undefined;
 }
 
 function needsConsent({ visibility, audience }: Stream, recording: Recording): boolean {

@@ -30,10 +30,9 @@ export const source: typeof english = {
   noRecordings: "Es gibt noch keine fertigen Aufzeichnungen.",
   unlisted: "Eine Aufzeichnung, die hier nicht aufgeführt ist",
   selectOne: "Wähle mindestens eine Aufzeichnung aus",
-  trimmed: "Gekürzt",
   allowPrivate: "Auch die eingeschränkten Aufzeichnungen abspielen",
   allowPrivateMeans:
-    "Alle, die diesen Stream ansehen können, sehen dann die gewählten Entwürfe und die privaten und gekürzten Aufzeichnungen, jeweils ohne die weggeschnittenen Teile.",
+    "Alle, die diesen Stream ansehen können, sehen dann die gewählten Entwürfe und privaten Aufzeichnungen, jeweils ohne die weggeschnittenen Teile.",
   privateCount: counted("eingeschränkte Aufzeichnung", "eingeschränkte Aufzeichnungen"),
   deletedCount: counted("gelöschte Aufzeichnung wurde entfernt.", "gelöschte Aufzeichnungen wurden entfernt."),
   skipped: {

@@ -29,10 +29,9 @@ export const source = {
   noRecordings: "There are no finished recordings yet.",
   unlisted: "A recording that isn't listed here",
   selectOne: "Select at least one recording",
-  trimmed: "Trimmed",
   allowPrivate: "Play the restricted recordings too",
   allowPrivateMeans:
-    "Everyone who can watch this stream will see the selected drafts, private recordings and trimmed recordings, each within its trim.",
+    "Everyone who can watch this stream will see the selected drafts and private recordings, each within its trim.",
   privateCount: counted("restricted recording", "restricted recordings"),
   deletedCount: counted("deleted recording was removed.", "deleted recordings were removed."),
   skipped: {
