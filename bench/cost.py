@@ -30,7 +30,7 @@ class Subject:
 
     def __init__(self, programs: Path, stack: ExitStack) -> None:
         cluster = Cluster(programs, Path(stack.enter_context(tempfile.TemporaryDirectory())))
-        cluster.overrides = {"EDGE_RATE_LIMIT": "off", "EDGE_CPU_LIMIT": "off"}
+        cluster.overrides = {"EDGE_RATE_LIMIT": "off", "EDGE_VIEWER_RATE_LIMIT": "off", "EDGE_CPU_LIMIT": "off"}
         earlier = descendants("self")
         stack.enter_context(cluster.up())
         (self.pid,) = (pid for pid in descendants("self") - earlier if Path(f"/proc/{pid}/comm").read_text() == "keystone\n")

@@ -85,8 +85,8 @@ pub struct Config {
     /// `EDGE_RATE_LIMIT`: `{per second}:{burst}` of each kind of request from one address, or `off`; default `50:200`. Publishing
     /// gets a fifth of it.
     pub rate_limit: RateLimit,
-    /// `EDGE_VIEWER_RATE_LIMIT`: the same for viewers who have a valid token or need none.
-    pub viewer_rate_limit: Option<RateLimit>,
+    /// `EDGE_VIEWER_RATE_LIMIT`: the same for viewers who have a valid token or need none; default `500:10000`.
+    pub viewer_rate_limit: RateLimit,
     /// `EDGE_SECRET`, `EDGE_SECRET_PREVIOUS`: the cluster secret, at least [`SECRET_LEN_MIN`] bytes; default: read from Redis.
     pub secret: Option<Keyring>,
     pub redis: kit::kv::RedisConfig,
@@ -337,7 +337,7 @@ impl Config {
             auth: env_mut.or("EDGE_AUTH", AuthMode::Token),
             token_issuers: env_mut.read("TOKEN_ISSUERS", issuers::read).unwrap_or_default(),
             rate_limit: env_mut.or("EDGE_RATE_LIMIT", RateLimit::default()),
-            viewer_rate_limit: env_mut.optional("EDGE_VIEWER_RATE_LIMIT"),
+            viewer_rate_limit: env_mut.or("EDGE_VIEWER_RATE_LIMIT", RateLimit::VIEWERS),
             secret: secret(env_mut),
             redis: kit::kv::RedisConfig::read(env_mut),
             controls: controls.unwrap_or_default(),

@@ -136,10 +136,10 @@ pub struct Session {
 }
 
 impl Session {
-    /// Whether only its edge knows it. An SRT viewer that is relayed to a media node has that node's client id instead of its own.
+    /// Whether only its edge knows it. An SRT viewer that a media node has admitted by a ticket has that node's client id instead of its own.
     pub fn is_edge_only(&self) -> bool {
-        let is_relayed = || self.protocol == Protocol::Srt && self.client_id.as_str() != self.id.to_string();
-        self.role == Role::Play && self.edge.is_some() && !is_relayed()
+        let is_at_node = || self.protocol == Protocol::Srt && self.client_id.as_str() != self.id.to_string();
+        self.role == Role::Play && self.edge.is_some() && !is_at_node()
     }
 }
 

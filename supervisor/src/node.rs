@@ -201,8 +201,7 @@ mod tests {
 
     #[test]
     fn srs_in_a_container_does_not_reload_its_file() {
-        for text in [include_str!("../../deploy/srs.conf.container"), include_str!("../../deploy/k8s/base/srs.conf")]
-        {
+        for text in [include_str!("../../deploy/srs.conf.container"), include_str!("../../deploy/k8s/base/srs.conf")] {
             assert!(text.contains("\nauto_reload_for_docker  off;\n"));
         }
     }

@@ -224,7 +224,7 @@ class Model:
 
     def is_closed(self, name: str) -> bool:
         recording = self.recordings[name]
-        return recording.draft or recording.private or recording.trim != (0, None) or self.streams[recording.stream].private
+        return recording.draft or recording.private or self.streams[recording.stream].private
 
     def needs_consent(self, recording: str, name: str) -> bool:
         stream = self.streams[name]

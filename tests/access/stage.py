@@ -23,6 +23,7 @@ from harness.cluster import Cluster  # noqa: E402
 
 SETTINGS = {
     "EDGE_RATE_LIMIT": "off",
+    "EDGE_VIEWER_RATE_LIMIT": "off",
     # Other work on the machine must not make the edge turn viewers away.
     "EDGE_CPU_LIMIT": "off",
     "OUTPUT_NETWORKS": "127.0.0.1/32",

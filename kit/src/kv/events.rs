@@ -20,7 +20,7 @@ return n";
 pub enum Audience<'a> {
     AllEdges,
     NoEdge,
-    /// Falls back to all edges if this one has not subscribed to its channel, as in 0.2.
+    /// Falls back to all edges if this one is not subscribed. That numbers the event, so the edge notices that it has missed one.
     Edge(&'a EdgeId),
     /// An edge that has probably failed.
     LostEdge(&'a EdgeId),

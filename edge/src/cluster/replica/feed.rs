@@ -259,9 +259,7 @@ impl Feed {
         }
         self.replica.forget_revoked(now);
         if scope == Scope::Full {
-            // A control-api of 0.2 does not list the placements that it writes.
-            let known = self.replica.placements(|all| all.streams().cloned().collect());
-            let all = placed::read_all(&self.kv, known).await?;
+            let all = placed::read_all(&self.kv).await?;
             self.replica.change_placements(|held| held.replace(all.into_iter().filter_map(|(_, placement)| placement)));
         }
         Ok(number)

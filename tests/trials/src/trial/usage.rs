@@ -91,11 +91,7 @@ impl Stat {
         let (name, rest) = text.split_once('(')?.1.rsplit_once(") ")?;
         // Numbered as in proc_pid_stat(5), where the name is the second.
         let field = |number: usize| rest.split(' ').nth(number - 3)?.parse::<u64>().ok();
-        Some(Self {
-            name: name.to_owned(),
-            ticks: field(14)? + field(15)?,
-            reaped_ticks: field(16)? + field(17)?,
-        })
+        Some(Self { name: name.to_owned(), ticks: field(14)? + field(15)?, reaped_ticks: field(16)? + field(17)? })
     }
 
     /// The user and system time of the process and its reaped children.
