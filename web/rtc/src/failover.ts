@@ -5,7 +5,7 @@ import { Rescue } from "./rescue.js";
 import { type OpenOptions, send } from "./signal.js";
 import type { Watching } from "./whep.js";
 
-/** If the edge names no timeout, each viewer takes a random one from this range. Edges of 0.3 are silent for up to 300 ms. */
+/** An edge without peers names no timeout. Each viewer then takes a random one from this range. */
 const DEFAULT_TIMEOUT_MIN_MS = 450;
 const TIMEOUT_MAX_MS = 750;
 /** A silence that ended by itself raises the timeout to a multiple of its duration, for this long. */

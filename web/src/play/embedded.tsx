@@ -68,9 +68,8 @@ export function useEmbedded(video: RefObject<HTMLVideoElement | null>, options: 
       listed.current = undefined;
       return setRunning(undefined);
     }
-    // Servers up to 0.3 send no version, so the list is read with each status.
     const version = stream.recordings_version ?? undefined;
-    if (version && version === listed.current) return;
+    if (version === listed.current) return;
     const isRunning = (each: Recording) => each.state === "recording" && each.id === (start?.id ?? each.id);
     void read<{ items: Recording[] }>(`${id}/recordings`, ({ items }) => {
       listed.current = version;

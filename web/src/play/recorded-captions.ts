@@ -31,7 +31,7 @@ export async function getCaptions(url: string): Promise<CaptionList> {
   try {
     return JSON.parse(await getText(url));
   } catch (problem) {
-    // Nothing is saved yet, or the edge is of version 0.3.
+    // Nothing is saved yet.
     if (problem instanceof Problem && problem.status === 404) return EMPTY;
     throw problem;
   }

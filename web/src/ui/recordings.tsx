@@ -121,13 +121,13 @@ export function PastRecordings({
   onRunning: (id: string | undefined) => void;
 }): JSX.Element | null {
   const who = useWho();
-  // The list is read again when this changes. Without it, as from servers up to 0.3, the list is polled.
+  // The list is read again when this changes.
   const version = stream.recordings_version;
   const token = usePlayToken(stream.id);
   const query = useInfiniteQuery({
     ...recordingsQuery(stream.id, who.phase === "in" ? who.user.id : ""),
     enabled: who.phase !== "starting",
-    refetchInterval: ({ state }) => (!version || state.error !== null) && LIST_INTERVAL_MS,
+    refetchInterval: ({ state }) => state.error !== null && LIST_INTERVAL_MS,
   });
   const listed = useRef(version);
   useEffect(() => {

@@ -24,9 +24,7 @@ export function useExpired(stream: string) {
       signal,
     });
   const query = useInfiniteQuery(paged(["recordings", stream, "expired"], read, SOON_MS));
-  const listed = query.data?.pages.flatMap((page) => page.items) ?? [];
-  // An older control-api does not know the parameter.
-  return { query, items: listed.filter(({ expired_at }) => expired_at) };
+  return { query, items: query.data?.pages.flatMap((page) => page.items) ?? [] };
 }
 
 interface Props extends ReturnType<typeof useExpired> {

@@ -12,7 +12,7 @@ export function LadderField({ ladder }: Pick<Stream, "ladder">): JSX.Element | n
   const text = studio.settings.ladder;
   const { default_ladder } = useSite();
   const [own, setOwn] = useState(ladder);
-  // An older control-api has no ladders.
+  // The site's defaults have not loaded yet.
   if (!default_ladder) return null;
   const chosen = own ?? default_ladder;
   const toggle = (name: Rendition) =>

@@ -12,7 +12,7 @@ export function LatencyField({ latency }: Pick<Stream, "latency">): JSX.Element 
   const text = studio.settings.latency;
   const { default_latency } = useSite();
   const [chosen, setChosen] = useState<string>(latency ?? "");
-  // An older control-api has no such setting.
+  // The site's defaults have not loaded yet.
   if (!default_latency) return null;
   return (
     <label>

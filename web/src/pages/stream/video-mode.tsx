@@ -9,7 +9,7 @@ import { SETTINGS_FORM } from "./fields";
 export function VideoField({ video }: Pick<Stream, "video">): JSX.Element | null {
   const { default_video } = useSite();
   const [chosen, setChosen] = useState<string>(video ?? "");
-  // An older control-api always converts.
+  // The site's defaults have not loaded yet, or the database was unavailable.
   if (!default_video) return null;
   return (
     <>
