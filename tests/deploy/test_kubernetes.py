@@ -345,6 +345,8 @@ class Chart(unittest.TestCase):
             ({"edge": {"serviceAccount": {"annotations": {"a": "b"}}}}, "needs serviceAccount.create"),
             ({"ingres": {}}, "ingres"),
             ({"settings": {"JWT_SECRET": "x"}}, "JWT_SECRET would be stored in a ConfigMap"),
+            ({"settings": {"AZURE_STORAGE_ACCOUNT_KEY": "x"}}, "AZURE_STORAGE_ACCOUNT_KEY would be stored in a ConfigMap"),
+            ({"settings": {"AWS_SESSION_TOKEN": "x"}}, "AWS_SESSION_TOKEN would be stored in a ConfigMap"),
             ({"settings": {"SMTP_URL": "smtp://user:password@mail"}}, "SMTP_URL would be stored in a ConfigMap"),
             ({"settings": {"RECORDINGS_URL": "s3://bucket"}}, "set edge.spool.storageClassName"),
             ({"edge": {"maxReplicas": 1}}, "edge.minReplicas is greater"),
@@ -364,10 +366,9 @@ class Chart(unittest.TestCase):
         self.assertEqual({name: settings[name] for name in documented}, dict.fromkeys(documented, "off"))
         self.assertEqual(settings["EDGE_HLS_CDN"], "false")
 
-    def test_a_cloud_key_under_settings_gives_a_warning(self):
-        result = self.deploy(REQUIRED | {"settings": {"AZURE_STORAGE_ACCOUNT_KEY": "x", "TOKEN_DAYS": 7}})
-        warned = [line.split()[1] for line in result.stdout.splitlines() if line.startswith("WARNING")]
-        self.assertEqual(warned, ["settings.AZURE_STORAGE_ACCOUNT_KEY"])
+    def test_a_setting_that_only_resembles_a_secret_is_accepted(self):
+        result = self.deploy(REQUIRED | {"settings": {"TOKEN_DAYS": 7}})
+        self.assertEqual(result.returncode, 0, result.stderr)
 
 
 class Hosting(unittest.TestCase):

@@ -19,7 +19,7 @@
 {{- define "keystone.settings" -}}
 {{- $settings := deepCopy .Values.settings }}
 {{- range $name, $value := $settings }}
-{{- $isSecret := regexMatch "(SECRET|SECRET_PREVIOUS|PASSWORD|PASSPHRASE|ACCESS_KEY|^DATABASE_URL.*|^REDIS_URL|^NODES_BOOTSTRAP)$" $name }}
+{{- $isSecret := regexMatch "(SECRET|SECRET_PREVIOUS|PASSWORD|PASSPHRASE|ACCESS_KEY|ACCOUNT_KEY|MASTER_KEY|SAS_KEY|_TOKEN|OTLP_HEADERS|^DATABASE_URL.*|^REDIS_URL|^NODES_BOOTSTRAP)$" $name }}
 {{- if or $isSecret (and (eq $name "SMTP_URL") (contains "@" (toString $value))) }}
 {{- fail (printf "settings.%s would be stored in a ConfigMap. Put it into a Secret, and name that under secrets or secretSettings" $name) }}
 {{- end }}
