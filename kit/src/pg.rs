@@ -138,7 +138,7 @@ fn candidate(all: &Config, index: usize) -> Config {
 /// One connection outside any pool, for migrations and advisory locks (`DATABASE_URL_DIRECT`).
 pub async fn direct(url: &SecretString) -> Result<Client, String> {
     let (client, connection) = Connector::new(url)?.connect().await.map_err(|error| {
-        let cause = certificate_advice(&error).unwrap_or_else(|| chain(&error));
+        let cause = tls_advice(&error).unwrap_or_else(|| chain(&error));
         format!("cannot connect to Postgres: {cause}")
     })?;
     tokio::spawn(async move {
@@ -149,8 +149,8 @@ pub async fn direct(url: &SecretString) -> Result<Client, String> {
     Ok(client)
 }
 
-/// The error with its remedy, if the server has no certificate or it was rejected.
-pub fn certificate_advice(error: &(dyn std::error::Error + 'static)) -> Option<String> {
+/// The error with its remedy, if the server has no TLS or its certificate was rejected.
+pub fn tls_advice(error: &(dyn std::error::Error + 'static)) -> Option<String> {
     let cause = chain(error);
     if cause.contains("server does not support TLS") {
         return Some(format!("{cause}; turn on TLS at the server, or set sslmode=disable on a private network"));

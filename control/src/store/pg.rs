@@ -213,7 +213,7 @@ impl Pg {
         let in_use = |error: &PoolError| matches!(error, PoolError::Timeout(TimeoutType::Wait));
         let failed =
             |error| if in_use(&error) { StoreError::Busy(error.into()) } else { StoreError::Unavailable(error.into()) };
-        self.pool.get().await.map_err(|error| match kit::pg::certificate_advice(&error) {
+        self.pool.get().await.map_err(|error| match kit::pg::tls_advice(&error) {
             Some(advice) => StoreError::Unavailable(advice.into()),
             None => failed(error),
         })
