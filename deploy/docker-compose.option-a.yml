@@ -159,6 +159,7 @@ services:
     deploy: { resources: { limits: { memory: 512m } } }
 
   # Once before the first start, and after each update: --profile migrate run --rm migrate
+  # For a new minor version, stop control-api and the edges and back up first (docs/upgrade.md). It refuses while they run.
   migrate:
     <<: *app
     build:
@@ -170,6 +171,7 @@ services:
     environment: *control
     depends_on:
       postgres: { condition: service_healthy }
+      redis: { condition: service_healthy }
 
   control-api:
     <<: *app

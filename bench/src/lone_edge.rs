@@ -115,6 +115,7 @@ fn secrets() -> anyhow::Result<String> {
     let x = BASE64URL_NOPAD.encode(Ed25519KeyPair::generate()?.public_key().as_ref());
     let token_keys = vec![PublicKey { kid: "k1".to_owned(), x }];
     Ok(serde_json::to_string(&PublishedSecrets {
+        version: proto::version::MinorVersion::own(),
         current: secret(),
         previous: None,
         stream_key: secret(),

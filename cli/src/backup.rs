@@ -8,6 +8,7 @@ mod output;
 mod restore;
 mod revocations;
 mod swap;
+mod upgrade;
 
 pub use restore::restore;
 
@@ -37,6 +38,15 @@ const MISSING_NAMED_MAX: usize = 10;
 
 /// `keystone backup`. The cluster may be running or stopped.
 pub async fn backup(args: Backup, config: Config) -> anyhow::Result<ExitCode> {
+    if args.before_upgrade {
+        Box::pin(upgrade::back_up(args, config)).await?;
+    } else {
+        save(args, config).await?;
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+async fn save(args: Backup, config: Config) -> anyhow::Result<()> {
     ensure!(!args.json || args.file != Path::new(STDIO), "--json needs a file name, because it uses standard output");
     let root = args.data.clone().unwrap_or(default_data_dir(&std::env::current_dir()?, &config));
     let exists = root.join(SECRETS_FILE).try_exists();
@@ -84,7 +94,7 @@ pub async fn backup(args: Backup, config: Config) -> anyhow::Result<ExitCode> {
     }
     ensure!(!cancel.is_cancelled(), INTERRUPTED);
     report(&args, &root, &manifest, writer.finish()?, &missing);
-    Ok(ExitCode::SUCCESS)
+    Ok(())
 }
 
 /// Writes the manifest and the dump. Also returns the recordings that have no files.
@@ -111,6 +121,7 @@ async fn start(
         recordings,
         external_database: database.is_none(),
         store_marker,
+        registration_closed: true,
         jwt_secret: layout.setting("JWT_SECRET").unwrap_or(&secrets.jwt).to_owned(),
         admin_password: layout.root.join(admin::FILE).exists().then(|| secrets.admin.clone()),
         node_secrets: secrets.nodes.clone(),

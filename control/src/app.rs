@@ -152,7 +152,7 @@ impl App {
                     let cause = kit::telemetry::chain(&error);
                     tracing::warn!(cause, "cannot load the cluster's secrets; not ready until they are loaded");
                 }
-                fatal @ (SecretsError::Seal(_) | SecretsError::Damaged { .. }) => {
+                fatal @ (SecretsError::Version(_) | SecretsError::Seal(_) | SecretsError::Damaged { .. }) => {
                     return Err(fatal.into());
                 }
             }

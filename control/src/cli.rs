@@ -61,7 +61,8 @@ pub enum Command {
     Serve,
     /// Print the OpenAPI document of `/api/openapi.json`. Needs no settings.
     Openapi,
-    /// Migrate the database and generate missing secrets. Safe to repeat, and to run concurrently.
+    /// Migrate the database and generate missing secrets. Safe to repeat, and to run concurrently. Refuses while a service of
+    /// an older minor version is running (docs/upgrade.md).
     Migrate,
     /// Manage administrators.
     #[command(subcommand)]
@@ -172,6 +173,7 @@ pub async fn set_up(config: &Config) -> anyhow::Result<()> {
     if !config.is_srt_encryption_decided {
         crate::store::encrypted_nodes::ensure_none(&config.database_url_direct).await.context("migrate")?;
     }
+    crate::upgrade::prepare(config).await.context("migrate")?;
     let applied = migrate(&config.database_url_direct).await.context("migrate")?;
     secrets::ensure(&direct(config)?, &Sealer::of(&config.jwt)).await?;
     tracing::info!(applied, "the database is up to date");

@@ -19,7 +19,7 @@ use crate::{
     outputs::Outputs,
     ports::Ports,
     quotas::AccountQuotas,
-    secrets::{publish, reseal},
+    secrets::{SecretsError, publish, reseal},
     store::{
         copies,
         pg::{self, claims, retention, streams, webhooks},
@@ -132,7 +132,6 @@ pub fn start(tasks: &mut Tasks, jobs: &Arc<Jobs>) {
     every(5_000, "private", |jobs| Box::pin(end_private_viewers(&jobs.ports, &jobs.claims)));
     every(2_000, "rehearsals", |jobs| Box::pin(audience::clear_rehearsals(&jobs.ports, &jobs.claims)));
     every(60_000, "audience", |jobs| Box::pin(audience::revoke_lapsed(&jobs.ports, &jobs.claims)));
-    every(3_600_000, "issuers", |jobs| Box::pin(jobs.streams.withdraw_leftovers().err_into()));
     every(10_000, "samples", |jobs| Box::pin(samples::run_once(&jobs.ports)));
     every(5_000, "views", |jobs| Box::pin(views::store_queued(jobs)));
     every(15_000, "open views", |jobs| Box::pin(views::save_open(jobs)));
@@ -374,6 +373,11 @@ async fn publish_secrets(ports: &Ports) {
         let pause = if ports.secrets.get().is_ok() { SECRETS_INTERVAL } else { SECRETS_RETRY };
         tokio::time::sleep(pause).await;
         let read = ports.secrets.load().await;
+        if let Err(SecretsError::Version(error)) = &read {
+            ports.supervisor.fail("publish secrets", error);
+            // These secrets must not be published again. The shutdown cancels this task.
+            return std::future::pending().await;
+        }
         if let (Err(error), true) = (&read, readable) {
             tracing::warn!(cause = %kit::telemetry::chain(error), "cannot reload the secrets; keeping the loaded ones");
         }

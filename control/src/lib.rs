@@ -43,4 +43,5 @@ pub mod srs;
 pub mod store;
 pub mod streams;
 pub mod tokens;
+pub mod upgrade;
 pub mod webhooks;

@@ -1,7 +1,7 @@
 //! control-api: settings, logging, then one of its commands.
 
 use clap::Parser as _;
-use control::{cli, config::Config};
+use control::{cli, config::Config, upgrade::Refusal};
 use kit::env::{EXIT_CODE, Env};
 use std::{io::Write as _, process::ExitCode};
 
@@ -29,6 +29,8 @@ async fn main() -> ExitCode {
     }
     match ended {
         Ok(()) => ExitCode::SUCCESS,
+        // systemd does not restart after this code, which would repeat the backup.
+        Err(why) if why.is::<Refusal>() => fail(&format!("{why:#}"), EXIT_CODE),
         Err(why) => fail(&format!("{why:#}"), 1),
     }
 }

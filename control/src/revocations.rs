@@ -54,12 +54,14 @@ pub async fn keep(pg: &Pg, kv: &Kv, replaced: Option<&Saved>) -> anyhow::Result<
     let mut counts = BTreeMap::new();
     let mut is_complete = false;
     if let Some(saved) = replaced {
-        let lineage = store::lineage(&transaction, &saved.history, vec![RESTORE_ACTION, KEEP_ACTION]).await?;
+        let own_actions = vec![RESTORE_ACTION, KEEP_ACTION, store::WITHDRAW_ACTION];
+        let lineage = store::lineage(&transaction, &saved.history, own_actions).await?;
         is_complete = lineage == Lineage::Continues && KINDS.iter().all(|kind| saved.rows.contains_key(kind.name));
         for kind in &KINDS {
             let Some(rows) = saved.rows.get(kind.name) else { continue };
             counts.insert(kind.name, kind.revoke(&transaction, rows, lineage).await?);
         }
+        store::withdraw_leftovers(&transaction).await?;
         store::replace_main_keys(&transaction).await?;
     }
     counts.insert("tokens that only Redis lists", revoke_listed(&transaction, kv).await?.len() as u64);

@@ -1,4 +1,6 @@
 //! The cluster's secrets: generated once, sealed in Postgres, held in memory, published to edges in Redis, rotated with overlap.
+//!
+//! Only services of the cluster's minor version get them ([`proto::version`]).
 
 pub mod reseal;
 pub mod rotate;
@@ -24,6 +26,7 @@ use proto::{
     keys,
     secret::{ClusterSecret, Keyring, PublishedSecrets, SECRET_BYTES},
     token::PublicKey,
+    version::{MinorVersion, OtherVersion},
 };
 use seal::{Opened, SealError, Sealer};
 use secrecy::ExposeSecret as _;
@@ -40,6 +43,8 @@ pub enum SecretsError {
         "the secrets in Postgres cannot be opened: set JWT_SECRET, or JWT_SECRET_PREVIOUS, to the secret they were sealed under"
     )]
     Seal(#[from] SealError),
+    #[error(transparent)]
+    Version(#[from] OtherVersion),
     /// A row has invalid contents.
     #[error("a secret in Postgres is damaged: {what}")]
     Damaged { what: &'static str },
@@ -65,6 +70,7 @@ impl Secrets {
 
     pub fn published(&self) -> PublishedSecrets {
         PublishedSecrets {
+            version: MinorVersion::own(),
             current: self.keyring.current.encode(),
             previous: self.keyring.previous.as_ref().map(ClusterSecret::encode),
             stream_key: self.stream_key.encode(),
@@ -148,8 +154,11 @@ impl SharedSecrets {
         let mut secrets = read(&self.pg, &self.sealer).await?;
         if let Some(edge) = &self.edge_secret {
             secrets.keyring = Keyring {
-                current: ClusterSecret::from_setting(edge.current.expose_secret()),
-                previous: edge.previous.as_ref().map(|previous| ClusterSecret::from_setting(previous.expose_secret())),
+                current: ClusterSecret::from_edge_secret(edge.current.expose_secret()),
+                previous: edge
+                    .previous
+                    .as_ref()
+                    .map(|previous| ClusterSecret::from_edge_secret(previous.expose_secret())),
             };
         }
         *self.last.write() = Some(Arc::new(secrets));
@@ -158,6 +167,9 @@ impl SharedSecrets {
 }
 
 async fn read(pg: &Pg, sealer: &Sealer) -> Result<Secrets, SecretsError> {
+    if let Some(version) = store::cluster_version(pg).await? {
+        version.require_own()?;
+    }
     let mut rows = store::all(pg).await?;
     let missing = |kind: Kind| !rows.iter().any(|row| row.kind == kind.as_str() && row.active);
     if Kind::ALL.into_iter().any(missing) {

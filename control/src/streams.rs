@@ -280,10 +280,7 @@ impl Streams {
 /// Stores settings, with what they mean for the stream's recordings, and returns the changed stream.
 async fn apply(db: &impl Db, was: &StreamRow, settings: &Settings) -> Result<StreamRow, ApiError> {
     let id = &was.details.id;
-    let affects_replays = settings.names().any(|name| ["visibility", "review_recordings"].contains(&name));
-    let for_audience = if affects_replays { replays::for_audience(db, id).await? } else { Vec::new() };
     store::update(db, id, settings).await?;
-    replays::keep_for_audience(db, &for_audience).await?;
     let changed = store::get(db, id).await?.ok_or(ApiError::StreamNotFound)?;
     if changed.details.rehearsal && !was.details.rehearsal {
         replays::mark_rehearsal_start(db, id).await?;

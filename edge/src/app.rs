@@ -343,7 +343,7 @@ impl Background {
         cluster.peers.refresh().await;
         tasks.spawn("peers", cluster.peers.clone().run(stop.clone()));
         tasks.spawn("packet loss", cluster.clone().monitor_loss(config.redis.loss_targets(), stop.clone()));
-        tasks.spawn("replica", feed.run(stop.clone()));
+        tasks.spawn("replica", replicate(feed, cluster.supervisor.clone(), stop.clone()));
         tasks.spawn("token issuers", broker.admission.issuers.clone().run(kv.clone(), stop.clone()));
         if let Some(link) = self.link {
             let services = services.clone();
@@ -379,5 +379,13 @@ impl Background {
         tasks.spawn("transcoder", transcoder.clone().run(stop.clone()));
         tasks.spawn("registration", reports::registration(transcoder.clone(), config.clone(), address, stop));
         tasks
+    }
+}
+
+/// Keeps the replica up to date, and fails the edge in a cluster of another version.
+async fn replicate(feed: Feed, supervisor: Supervisor, stop: CancellationToken) {
+    if let Some(error) = feed.run(stop.clone()).await {
+        supervisor.fail("replica", &error);
+        stop.cancelled().await;
     }
 }

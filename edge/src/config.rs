@@ -289,7 +289,7 @@ fn secret(env: &mut Env) -> Option<Keyring> {
         if text.expose_secret().len() < SECRET_LEN_MIN {
             env.mistake(name, &format!("must have at least {SECRET_LEN_MIN} bytes"));
         }
-        Some(ClusterSecret::from_setting(text.expose_secret()))
+        Some(ClusterSecret::from_edge_secret(text.expose_secret()))
     };
     let current = one("EDGE_SECRET");
     let previous = one("EDGE_SECRET_PREVIOUS");

@@ -1,7 +1,12 @@
 //! PostgreSQL connections, configured by URL.
 
+mod libpq;
+
+pub use libpq::libpq_environment;
+
 use crate::{telemetry::chain, tls};
 use futures_util::{StreamExt as _, stream::FuturesUnordered};
+use proto::version::MinorVersion;
 use secrecy::{ExposeSecret as _, SecretString};
 use std::{
     net::IpAddr,
@@ -13,6 +18,7 @@ use std::{
 use tokio_postgres::{
     Client, Config, Socket,
     config::{Host, SslMode, TargetSessionAttrs},
+    error::SqlState,
     tls::MakeTlsConnect,
 };
 use tokio_postgres_rustls::MakeRustlsConnect;
@@ -147,6 +153,22 @@ pub async fn direct(url: &SecretString) -> Result<Client, String> {
         }
     });
     Ok(client)
+}
+
+/// Selects the minor version that a database is migrated for, with the schema of any release.
+///
+/// Each minor version after 0.5 has a migration with its name, such as `version_0_6`. A database without one is older, unless it has
+/// no account: then its first migration may still be running.
+pub const VERSION_SQL: &str = "SELECT coalesce(
+    (SELECT replace(substr(name, 9), '_', '.') FROM refinery_schema_history WHERE name ~ '^version_' ORDER BY version DESC LIMIT 1),
+    (SELECT '0.5' FROM users LIMIT 1)) AS version";
+
+/// The result of [`VERSION_SQL`]. `None` for a new database.
+pub async fn cluster_version(client: &Client) -> Result<Option<MinorVersion>, tokio_postgres::Error> {
+    match client.query_typed_one(VERSION_SQL, &[]).await {
+        Err(error) if error.code() == Some(&SqlState::UNDEFINED_TABLE) => Ok(None),
+        row => Ok(row?.try_get::<_, Option<&str>>(0)?.map(MinorVersion::of)),
+    }
 }
 
 /// The error with its remedy, if the server has no TLS or its certificate was rejected.

@@ -86,6 +86,11 @@ impl Supervisor {
         self.record(failure.logged());
     }
 
+    /// Fails the service for a cause that a task has found.
+    pub fn fail(&self, task: &'static str, cause: &impl ToString) {
+        self.record(TaskFailure::Failed { task, cause: cause.to_string() }.logged());
+    }
+
     /// Returns once a task has failed. The service must then stop.
     pub async fn failed(&self) {
         // `self` keeps the channel open.

@@ -29,6 +29,7 @@ pub mod ticket;
 pub mod token;
 pub mod traffic;
 pub mod turn;
+pub mod version;
 pub mod viewer;
 pub mod wire;
 

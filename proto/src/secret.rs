@@ -3,6 +3,7 @@
 //! One secret is current; the previous one is still accepted so that a rotation ends no session. Each purpose has a key
 //! of its own, so a value sealed for one purpose is invalid for any other.
 
+use crate::version::MinorVersion;
 use aws_lc_rs::{
     aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey},
     constant_time, digest, hmac,
@@ -61,9 +62,14 @@ impl ClusterSecret {
         Self(bytes)
     }
 
-    /// Makes a secret from an operator's setting of any length (`EDGE_SECRET`): its SHA-256.
+    /// Makes a secret from text of any length: its SHA-256.
     pub fn from_setting(text: &str) -> Self {
         Self(sha256(text.as_bytes()))
+    }
+
+    /// The secret for `EDGE_SECRET`. It differs between minor versions, so that no other version's service is accepted.
+    pub fn from_edge_secret(text: &str) -> Self {
+        Self::from_setting(&format!("{} {text}", MinorVersion::own()))
     }
 
     /// Reads base64url without padding.
@@ -135,7 +141,10 @@ impl Keyring {
 /// What control-api publishes in Redis so that an edge needs no settings: `ks:secrets`.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct PublishedSecrets {
-    /// [`ClusterSecret::encode`] of the current secret.
+    /// The cluster's version. An edge reads [`PublishedVersion`] first, because the other fields may differ with it.
+    pub version: MinorVersion,
+    /// [`ClusterSecret::encode`] of the current secret. An edge of 0.5 checks no version, and must not find it as `current`.
+    #[serde(rename = "secret")]
     pub current: String,
     /// The previous secret, while it is still accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -147,6 +156,13 @@ pub struct PublishedSecrets {
 }
 
 crate::debug_fields!(PublishedSecrets { token_keys });
+
+/// What an edge can read of any version's [`PublishedSecrets`].
+#[derive(Debug, Deserialize)]
+pub struct PublishedVersion {
+    #[serde(default = "MinorVersion::unmarked")]
+    pub version: MinorVersion,
+}
 
 /// HMAC-SHA256 over the parts, each preceded by its length so that no two lists of parts collide.
 pub fn mac(key: &[u8], parts: &[&[u8]]) -> [u8; SECRET_BYTES] {

@@ -3,9 +3,10 @@
 use crate::{
     admin::{self, Admin},
     caddy,
+    child::Spec,
     children::{Supervisor, run_once},
     config::Config,
-    data::write_private,
+    data::{at, write_private},
     plan::{ClusterError, Options, Plan, PortBase, Programs},
     postgres::PostgresError,
     public::Public,
@@ -19,6 +20,9 @@ use tokio_util::sync::CancellationToken;
 const NODES_UP_TIMEOUT: Duration = Duration::from_secs(30);
 /// Attempts to pick free ports. Another program may take one before the child binds it.
 const PORT_ATTEMPTS_MAX: usize = 5;
+/// The folder in the data directory for the backups before upgrades.
+pub const BACKUPS: &str = "backups";
+const BACKUP_TIMEOUT: Duration = Duration::from_secs(3_600);
 /// How often the list of nodes is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -122,6 +126,7 @@ async fn bring_up(plan: &Plan, supervisor: &mut Supervisor) -> Result<(), Cluste
         return Ok(supervisor.start(nodes.collect()).await?);
     };
     write_private(&plan.data.join(DOCTOR_FILE), services::for_doctor(plan).as_bytes())?;
+    back_up_before_upgrade(plan, programs).await?;
     migrate(plan).await?;
     restored::complete(plan, programs).await?;
     let shape = plan.options.shape;
@@ -137,6 +142,33 @@ async fn bring_up(plan: &Plan, supervisor: &mut Supervisor) -> Result<(), Cluste
         return Ok(());
     }
     nodes_up(plan).await
+}
+
+/// Saves a database of an older minor version, which cannot run on it after the migration.
+async fn back_up_before_upgrade(plan: &Plan, programs: &Programs) -> Result<(), ClusterError> {
+    let elsewhere = plan.options.public.clone().unwrap_or_default();
+    // The operator has the backup that was just restored, and it must not replace that of an earlier upgrade.
+    if !elsewhere.has_postgres() && plan.data.join(restored::FILE).exists() {
+        return Ok(());
+    }
+    let (client, _) = connect(plan, &elsewhere).await?;
+    let version = kit::pg::cluster_version(&client).await.map_err(PostgresError::from)?;
+    if !version.is_some_and(|version| version.is_older()) {
+        return Ok(());
+    }
+    say::note("The database is of an older version. It is backed up first, and migrated only if that succeeds.");
+    let folder = plan.data.join(BACKUPS);
+    let backup = Spec {
+        program: programs.control.with_file_name("keystone"),
+        args: vec!["backup".into(), "--before-upgrade".into(), folder.into(), "--data".into(), plan.data.root().into()],
+        // Relative paths in settings are relative to the operator's working directory.
+        dir: ".".into(),
+        ready_within: BACKUP_TIMEOUT,
+        ..plan.spec("backup")
+    };
+    run_once(&backup, "").await?;
+    std::fs::read_to_string(&backup.log).map_err(at(&backup.log))?.lines().for_each(say::note);
+    Ok(())
 }
 
 async fn migrate(plan: &Plan) -> Result<(), ClusterError> {
@@ -176,6 +208,13 @@ async fn start_stores(plan: &Plan, supervisor: &mut Supervisor) -> Result<(), Cl
 
 /// An empty database would be migrated, and the cluster would start without its users and streams.
 async fn require_tables(plan: &Plan, elsewhere: &Public) -> Result<(), ClusterError> {
+    let (client, place) = connect(plan, elsewhere).await?;
+    let tables = client.query_typed("SELECT 1 WHERE to_regclass('users') IS NOT NULL", &[]).await;
+    if tables.map_err(PostgresError::from)?.is_empty() { Err(database_missing(plan, place)) } else { Ok(()) }
+}
+
+/// Also returns where the database is, for messages.
+async fn connect(plan: &Plan, elsewhere: &Public) -> Result<(tokio_postgres::Client, String), ClusterError> {
     let mut settings = elsewhere.settings.clone();
     if let Some(mistake) = kit::env::read_secret_files(&mut settings).pop() {
         return Err(ClusterError::Database(mistake));
@@ -184,9 +223,7 @@ async fn require_tables(plan: &Plan, elsewhere: &Public) -> Result<(), ClusterEr
         Some(url) => (url, "the database at DATABASE_URL".to_owned()),
         None => (plan.postgres.url(DATABASE), plan.postgres.dir().display().to_string()),
     };
-    let client = kit::pg::direct(&url.into()).await.map_err(ClusterError::Database)?;
-    let tables = client.query_typed("SELECT 1 WHERE to_regclass('users') IS NOT NULL", &[]).await;
-    if tables.map_err(PostgresError::from)?.is_empty() { Err(database_missing(plan, place)) } else { Ok(()) }
+    Ok((kit::pg::direct(&url.into()).await.map_err(ClusterError::Database)?, place))
 }
 
 fn database_missing(plan: &Plan, place: String) -> ClusterError {

@@ -24,6 +24,16 @@ MEDIA = ["{stream}.m3u8", "{stream}.flv", "{stream}.jpg", "{stream}/{recording}.
 INTENDED_DIFFERENCES = {"/audit.items[].detail.url is missing"}
 Expected = dict[str, Any]
 Deliveries = list[tuple[dict[str, str], bytes]]
+Row = dict[str, Any]
+DROPPED_COLUMNS = {
+    "nodes.srt_encrypted",
+    "recording_store.reported_at",
+    "recordings.expired_draft",
+    "recordings.expired_trim_to_ms",
+    "recordings.predates_rollover",
+}
+# Where their rows are now, and with which further values.
+MOVED_TABLES: dict[str, tuple[str, Row]] = {"secrets": ("cluster_secrets", {}), "manager_offers": ("stream_managers", {"pending": True})}
 
 
 def url_path(url: str) -> str:
@@ -49,14 +59,42 @@ def differences(old: object, new: object, at: str) -> Iterator[str]:
         yield f"{at} was {old!r} and is {new!r}"
 
 
+def all_rows(cluster: Cluster) -> dict[str, list[Row]]:
+    tables = cluster.sql("SELECT tablename FROM pg_tables WHERE schemaname = 'public'").split()
+    selects = " UNION ALL ".join(f"SELECT jsonb_build_array('{table}', to_jsonb(t)) FROM {table} t" for table in tables)
+    rows: dict[str, list[Row]] = {table: [] for table in tables}
+    for table, row in map(json.loads, cluster.sql(selects).splitlines()):
+        rows[table].append(row)
+    return rows
+
+
+def migrated_recording(row: Row, private_streams: set[str]) -> Row:
+    if row.get("predates_rollover") and row["stopped_at"] is None:
+        return row | {"keep": True}
+    if row.get("expired_at"):
+        return row | {"keep": False, "draft": row["expired_draft"], "trim_to_ms": row["expired_trim_to_ms"]}
+    is_unlabelled_replay = row.get("trim_from_ms") is not None and not row["draft"] and "published_for" not in row
+    return row | {"private": True} if is_unlabelled_replay and row["stream_id"] in private_streams else row
+
+
+def migrated_rows(before: dict[str, list[Row]]) -> Iterator[tuple[str, Row]]:
+    """A release's rows with all that the migrations may change in them."""
+    private_streams = {row["id"] for row in before["streams"] if row["visibility"] == "private"}
+    for table, rows in before.items():
+        for row in rows:
+            changed = migrated_recording(row, private_streams) if table == "recordings" else row
+            kept = {name: value for name, value in changed.items() if f"{table}.{name}" not in DROPPED_COLUMNS}
+            new_table, added = MOVED_TABLES.get(table, (table, {}))
+            yield new_table, kept | added
+
+
 def migrate(cluster: Cluster) -> None:
-    """Migrations keep every row and every column of the release."""
-    queries = cluster.sql("""SELECT format('SELECT %L, %s FROM %I;', table_name, string_agg(quote_ident(column_name), ', '), table_name)
-                             FROM information_schema.columns WHERE table_schema = 'public' GROUP BY table_name""")
-    before = set(cluster.sql(queries).splitlines())
+    """Migrations keep every row and every column of the release, except as `migrated_rows` says."""
+    expected = list(migrated_rows(all_rows(cluster)))
     run(cluster.programs / "control-api", "migrate", env=cluster.settings)
-    lost = before - set(cluster.sql(queries).splitlines())
-    assert before and not lost, f"migrations changed these rows: {lost}"
+    after = all_rows(cluster)
+    lost = [(table, row) for table, row in expected if not any(row.items() <= other.items() for other in after[table])]
+    assert expected and not lost, f"migrations changed these rows: {lost}"
 
 
 def move_to_present(cluster: Cluster, captured_at: str, webhook_url: str) -> None:
@@ -187,13 +225,12 @@ def check_privacy(cluster: Cluster, expected: Expected) -> None:
 
 
 def check_nothing_expires(cluster: Cluster, release: Path) -> None:
-    """Every segment of the release is unchanged. If the release had no rollovers, a recording that it left running will be kept at its first."""
+    """Every segment of the release is unchanged."""
     segments = [file for file in (release / "data/recordings").rglob("*") if file.suffix in (".ts", ".m4s")]
     assert segments, "the fixture has no segments"
     for file in segments:
         assert (cluster.data / file.relative_to(release / "data")).read_bytes() == file.read_bytes(), f"{file.name} has changed"
-    predates_rollover = release.name in ("0.1.0", "0.2.0", "0.3.0")
-    cluster.sql(f"DO $$ BEGIN ASSERT (SELECT bool_and(predates_rollover = {predates_rollover} AND deleted_at IS NULL) FROM recordings); END $$")
+    assert cluster.sql("SELECT count(*) FROM recordings WHERE deleted_at IS NOT NULL") == "0"
 
 
 def check_data(cluster: Cluster, release: Path, expected: Expected) -> None:

@@ -42,6 +42,9 @@ pub(super) struct Manifest {
     pub(super) external_database: bool,
     /// The marker of a folder store.
     pub(super) store_marker: Option<String>,
+    /// Always true. Without it, going back to 0.5 with this backup would open a server's registration.
+    #[serde(skip_deserializing)]
+    pub(super) registration_closed: bool,
     pub(super) jwt_secret: String,
     /// The first administrator's initial password, if that account has been created.
     pub(super) admin_password: Option<String>,
@@ -177,6 +180,7 @@ pub(super) mod tests {
             recordings: true,
             external_database: false,
             store_marker: None,
+            registration_closed: true,
             jwt_secret: "secret".to_owned(),
             admin_password: None,
             node_secrets: BTreeMap::new(),

@@ -1,6 +1,7 @@
-//! Runs `pg_dump` and `pg_restore` against a data directory's PostgreSQL.
+//! Runs `pg_dump` and `pg_restore` against a data directory's PostgreSQL, and `pg_dump` against an external one.
 
 use anyhow::{Context as _, ensure};
+use secrecy::SecretString;
 use std::{
     io::{self, Read, Write},
     path::{Path, PathBuf},
@@ -78,11 +79,7 @@ impl Database {
     }
 
     pub(super) fn dump(&self, to: &mut dyn Write) -> anyhow::Result<()> {
-        let mut child =
-            self.command("pg_dump").arg("--format=custom").stdout(Stdio::piped()).spawn().context("pg_dump")?;
-        let copied = io::copy(&mut child.stdout.take().context("pg_dump has no output")?, to);
-        let exited = wait("pg_dump", child);
-        copied.context("cannot write the backup").and(exited)
+        dump(self.command("pg_dump"), to)
     }
 
     pub(super) fn load(&self, mut from: impl Read) -> anyhow::Result<()> {
@@ -101,6 +98,25 @@ impl Database {
         command.arg(format!("--port={}", self.port));
         command
     }
+}
+
+pub(super) async fn dump_external(url: &SecretString, config: &Config, to: &mut dyn Write) -> anyhow::Result<()> {
+    let program = match tools::postgres_bin(config) {
+        Ok(bin) => bin.join("pg_dump"),
+        // A machine without a server may have the client.
+        Err(_) => tools::system(config, "pg_dump", "postgresql-client")?,
+    };
+    let environment = kit::pg::libpq_environment(url).await.map_err(anyhow::Error::msg)?;
+    let mut command = Command::new(program);
+    command.env_clear().envs(environment).arg("--no-password").stderr(Stdio::piped());
+    dump(command, to)
+}
+
+fn dump(mut pg_dump: Command, to: &mut dyn Write) -> anyhow::Result<()> {
+    let mut child = pg_dump.arg("--format=custom").stdout(Stdio::piped()).spawn().context("pg_dump")?;
+    let copied = io::copy(&mut child.stdout.take().context("pg_dump has no output")?, to);
+    let exited = wait("pg_dump", child);
+    copied.context("cannot write the backup").and(exited)
 }
 
 fn wait(program: &str, child: Child) -> anyhow::Result<()> {

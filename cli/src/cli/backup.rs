@@ -17,6 +17,10 @@ pub struct Backup {
     /// For a cluster with `DATABASE_URL`: save everything but the database, which you back up yourself.
     #[arg(long)]
     pub no_database: bool,
+    /// Save the database only if it is of an older minor version, into the folder that FILE names. Without `--data`, it is the one at
+    /// `DATABASE_URL`. `keystone up` and the package run this before they migrate.
+    #[arg(long, conflicts_with_all = ["recordings", "no_database", "json"])]
+    pub before_upgrade: bool,
     /// The cluster's data directory [default: the one that `keystone up` uses].
     #[arg(long, value_name = "DIR")]
     pub data: Option<PathBuf>,

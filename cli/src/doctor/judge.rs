@@ -14,7 +14,7 @@ use super::facts::{Facts, ProbeResult};
 use crate::operator::client::{UNKNOWN_ISSUER_REMEDY, is_unknown_issuer};
 
 /// Newest migration of control-api; a test compares it with `control/migrations/`.
-pub const MIGRATION: i32 = 70;
+pub const MIGRATION: i32 = 71;
 const NO_SETTINGS: &str = "needs the services' settings: run on a server with --env-file";
 /// Warn this many days before a certificate expires.
 const CERTIFICATE_DAYS: i64 = 14;
@@ -146,7 +146,7 @@ fn postgres(facts: &Facts) -> Vec<Finding> {
         Some(at) if at > MIGRATION => warn(
             "migrations",
             format!("schema version {at} is newer than this CLI ({MIGRATION})"),
-            "expected after a rollback; otherwise upgrade the CLI",
+            "expected after the rollback of a patch release; otherwise upgrade the CLI",
         ),
         Some(at) => fail(
             "migrations",

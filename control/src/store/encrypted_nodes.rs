@@ -2,7 +2,7 @@
 //!
 //! Migration 70 drops `nodes.srt_encrypted`. That mark made edges refuse unencrypted callers, which now takes a setting.
 
-use anyhow::ensure;
+use crate::upgrade::Refusal;
 use kit::pg;
 use secrecy::SecretString;
 use tokio_postgres::error::SqlState;
@@ -20,7 +20,6 @@ pub async fn ensure_none(direct_url: &SecretString) -> anyhow::Result<()> {
         }
         rows => rows?,
     };
-    let ids = rows.iter().map(|row| row.try_get(0)).collect::<Result<Vec<&str>, _>>()?;
-    ensure!(ids.is_empty(), "edges no longer relay SRT to the nodes marked srt_encrypted ({}). {STEP}", ids.join(", "));
-    Ok(())
+    let ids = rows.iter().map(|row| row.try_get(0)).collect::<Result<Vec<String>, _>>()?;
+    if ids.is_empty() { Ok(()) } else { Err(Refusal::EncryptedNodes(ids).into()) }
 }

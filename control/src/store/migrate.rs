@@ -1,5 +1,5 @@
-//! Embedded migrations. They only add (expand), and unused parts are removed one release later (contract), so that old and new versions can
-//! run together.
+//! Embedded migrations. Those of a patch release only add, so that it can run beside the previous one. Each minor version has one
+//! with its name, such as `version_0_6`, which keeps other versions from running on the database ([`pg::VERSION_SQL`]).
 
 use kit::pg;
 use refinery::{Migration, Runner};
@@ -71,6 +71,7 @@ const MIGRATIONS: &[(&str, &str)] = &[
     ("V68__open_views", include_str!("../../migrations/0068_open_views.sql")),
     ("V69__deleted_recordings", include_str!("../../migrations/0069_deleted_recordings.sql")),
     ("V70__drop_srt_encrypted", include_str!("../../migrations/0070_drop_srt_encrypted.sql")),
+    ("V71__version_0_6", include_str!("../../migrations/0071_version_0_6.sql")),
 ];
 
 /// The advisory lock for migrations. The number is arbitrary, but must be unique in this database.
@@ -88,7 +89,7 @@ pub async fn migrate(direct_url: &SecretString) -> anyhow::Result<usize> {
     let migrations = migrations.collect::<Result<Vec<_>, _>>()?;
     let versions: Vec<i64> = migrations.iter().map(|migration| i64::from(migration.version())).collect();
     let current = schema_version(&client).await?;
-    // After a rollback the schema is ahead of this program. In an older schema, a missing migration is still an error.
+    // After the rollback of a patch release, the schema is ahead of this program. In an older schema, a missing migration is still an error.
     let is_ahead = versions.iter().all(|version| *version < current);
     let runner = Runner::new(&migrations).set_abort_missing(!is_ahead);
     apply(&runner, &mut client).await?;

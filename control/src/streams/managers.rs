@@ -13,7 +13,7 @@ use crate::{
         pg::{
             Db, access,
             audit::{self, Actor},
-            people::{self, MANAGERS, OFFERS},
+            people::{self, MANAGERS},
             sso, streams as store, users,
         },
     },
@@ -87,9 +87,7 @@ impl Streams {
         if stream.details.owner == user {
             return Err(Invalid { field: "email", rule: "must not be that of the stream's owner" }.into());
         }
-        if MANAGERS.get(&transaction, id, user).await?.is_none() {
-            OFFERS.add(&transaction, id, user).await?;
-        }
+        people::offer(&transaction, id, user).await?;
         if actor.is_administrator {
             people::accept(&transaction, id, user).await?;
         }
@@ -118,7 +116,7 @@ impl Streams {
     pub async fn remove_manager(&self, id: &StreamId, user: UserId, by: &Actor) -> Result<(), ApiError> {
         let transaction = self.pg.begin().await?;
         authorize(&transaction, id, by, if user == by.user { Action::Manage } else { Action::Own }).await?;
-        if !people::remove_manager(&transaction, id, user).await? {
+        if !MANAGERS.remove(&transaction, id, user).await? {
             return Err(ApiError::UserNotFound);
         }
         let mut withdrawn = Withdrawn::default();
@@ -136,7 +134,7 @@ impl Streams {
         withdrawn: &mut Withdrawn,
     ) -> Result<(), ApiError> {
         for stream in people::lock_managed(db, user).await? {
-            people::remove_manager(db, &stream, user).await?;
+            MANAGERS.remove(db, &stream, user).await?;
             self.withdraw(db, &stream, user, REMOVED, withdrawn).await?;
         }
         Ok(())

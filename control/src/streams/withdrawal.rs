@@ -91,19 +91,4 @@ impl Streams {
         }
         Ok(())
     }
-
-    /// Withdraws what version 0.4 left behind when an administrator was disabled, demoted or deleted.
-    pub async fn withdraw_leftovers(&self) -> Result<(), ApiError> {
-        for (stream, user) in people::departed_issuers(&self.pg).await? {
-            let transaction = self.pg.begin().await?;
-            streams::lock_row(&transaction, &stream).await?;
-            let issuer = access::account_of(&transaction, &stream, user).await?.issuer();
-            let mut withdrawn = Withdrawn::default();
-            self.withdraw(&transaction, &stream, user, issuer, &mut withdrawn).await?;
-            transaction.commit().await?;
-            tracing::warn!(%stream, %user, "withdrew the credentials of an account that no longer manages the stream");
-            self.disconnect(withdrawn).await?;
-        }
-        Ok(())
-    }
 }

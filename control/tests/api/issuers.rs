@@ -55,7 +55,6 @@ async fn a_stream_enters_an_accounts_lists_name_and_quota_only_with_its_consent(
     };
     assert_eq!(lists().await, [0, 0, 0, 1]);
     control.patch(&scene.path(""), Some(&vic), json!({ "title": "It has access" })).await.is(200);
-    assert_eq!(scene.test.database.count("stream_managers").await, 0, "0.4 sees no manager");
     let transfer = async || control.post(&scene.path(":transfer"), owner, email.clone()).await;
     transfer().await.is_problem(409, "manager-not-accepted");
 
@@ -103,12 +102,12 @@ async fn what_an_administrator_made_for_others_ends_with_the_role() {
 }
 
 #[actix_web::test]
-async fn what_version_0_4_left_to_a_former_administrator_is_withdrawn() {
+async fn what_a_migration_or_a_restore_withdraws_ends_in_redis_at_the_next_start() {
     let scene = Scene::start("private").await;
     let admin = scene.control().admin("ada").await;
     let left = scene.credentials_of(&admin).await;
     let of_manager = scene.credentials_of(&scene.manager("max").await).await;
-    scene.test.database.run("UPDATE users SET role = 'user'").await;
+    scene.test.database.run("UPDATE users SET role = 'user'; SELECT withdraw_leftovers()").await;
     let upgraded = scene.test.another(&[]).await;
     until("they are withdrawn", async || (scene.still_work(&left).await == [false; 4]).then_some(())).await;
     assert_eq!(scene.still_work(&of_manager).await, [true; 4]);

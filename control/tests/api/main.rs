@@ -75,5 +75,6 @@ mod streams;
 mod tokens;
 mod totp;
 mod transcoding;
+mod upgrade;
 mod uploads;
 mod webhooks;

@@ -170,6 +170,25 @@ async fn an_older_database_revokes_nothing_that_it_never_had() {
 }
 
 #[actix_web::test]
+async fn a_restore_ends_what_an_account_made_before_it_was_disabled() {
+    let (scene, root) = prepare().await;
+    let manager = scene.manager("max").await;
+    scene
+        .make(&manager, "/outputs", json!({ "name": "Max", "url": "rtmp://example.com/live", "stream_key": "k" }))
+        .await;
+    let backup = back_up(&scene.test).await;
+    let path = format!("/v1/users/{}", manager.token.user.id);
+    scene.control().patch(&path, Some(&root), json!({ "disabled": true })).await.is(200);
+    // Without a common history, the replaced database shows only that the account was disabled.
+    scene.test.database.run("DELETE FROM audit_log").await;
+    assert_eq!(backup.count("outputs WHERE enabled").await, 1);
+    restore(&scene.test, &scene.test.database, &backup);
+    assert_eq!(backup.count("outputs WHERE enabled").await, 0);
+    backup.drop_it().await;
+    scene.stop().await;
+}
+
+#[actix_web::test]
 async fn a_restore_leaves_an_administrator_who_is_not_a_former_one() {
     let test = Test::start().await;
     let former = test.control.admin("former").await;

@@ -26,7 +26,7 @@ async fn concurrent_migrations_create_one_set_of_secrets() {
     let runs = futures_util::future::join_all((0..4).map(|_| set_up(&config))).await;
     assert!(runs.iter().all(Result::is_ok), "{runs:?}");
     let client = database.client().await;
-    let rows = client.query("SELECT kind FROM secrets ORDER BY kind", &[]).await.unwrap();
+    let rows = client.query("SELECT kind FROM cluster_secrets ORDER BY kind", &[]).await.unwrap();
     let kinds: Vec<String> = rows.iter().map(|row| row.get(0)).collect();
     assert_eq!(kinds, ["cluster", "stream_key", "token_key"]);
     drop(client);
@@ -68,7 +68,7 @@ async fn rotation_overlaps_and_invalidates_nothing() {
     assert!(sent.previous.is_some() && sent.token_keys.len() == 2);
 
     // Half a minute later.
-    test.database.run("UPDATE secrets SET active_from = active_from - interval '31 s'").await;
+    test.database.run("UPDATE cluster_secrets SET active_from = active_from - interval '31 s'").await;
     ports.secrets.load().await.unwrap();
     publish(&ports.kv, &ports.secrets.get().unwrap()).await.unwrap();
     let after = published(&test).await;
@@ -97,7 +97,7 @@ async fn edge_secret_overrides() {
         Test::start_with(&[("EDGE_SECRET", "an operator's secret"), ("EDGE_SECRET_PREVIOUS", "the one before that")])
             .await;
     let sent = published(&test).await;
-    let made = |text| proto::secret::ClusterSecret::from_setting(text).encode();
+    let made = |text| proto::secret::ClusterSecret::from_edge_secret(text).encode();
     assert_eq!((sent.current, sent.previous), (made("an operator's secret"), Some(made("the one before that"))));
     test.stop().await;
 }

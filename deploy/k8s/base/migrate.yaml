@@ -1,5 +1,6 @@
 # Generated from deploy/helm/keystone by deploy/helm/generate.sh. Change it in an overlay.
-# Migrates the database and creates the cluster's keys. It may run again, and beside the previous version.
+# Migrates the database and creates the cluster's keys. It may run again, and beside another patch release.
+# For a new minor version, scale control-api and the edges to 0 and back up first (docs/upgrade.md). It refuses while they run.
 apiVersion: batch/v1
 kind: Job
 metadata:

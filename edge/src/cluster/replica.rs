@@ -322,6 +322,7 @@ pub(crate) mod tests {
         let replica = Replica::new(Some(ours.clone()));
         assert!(replica.secrets().unwrap().stream_key.is_none());
         replica.learn_secrets(&PublishedSecrets {
+            version: proto::version::MinorVersion::own(),
             current: ClusterSecret::from_setting("redis").encode(),
             previous: None,
             stream_key: ClusterSecret::from_setting("keys").encode(),

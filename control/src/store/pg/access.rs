@@ -9,7 +9,7 @@ use proto::{
         Account, Action, ClipGrant, CredentialKind, Decision, Interval, Periods, RecordingFacts, Rehearsal, Relation,
         What, Who, decide,
     },
-    api::{PublishedFor, Trim},
+    api::Trim,
 };
 use time::OffsetDateTime;
 
@@ -22,17 +22,17 @@ macro_rules! period_columns {
 }
 
 /// The columns of [`account`]. `listed_at` is when its email was put on the audience's list, and `email_claimed_at` when its
-/// holder typed that email.
+/// holder typed that email. An email that the SSO provider does not vouch for is on no list.
 macro_rules! account_columns {
     () => {
         "a.id IS NULL OR a.disabled_at IS NOT NULL AS is_closed, (a.role = 'admin') IS TRUE AS is_administrator,
         (a.id = s.owner_id) IS TRUE AS is_owner,
-        EXISTS (SELECT 1 FROM stream_managers WHERE stream_id = s.id AND user_id = a.id) AS is_manager,
-        EXISTS (SELECT 1 FROM manager_offers WHERE stream_id = s.id AND user_id = a.id AND NOT a.watch_only) AS is_offered,
+        EXISTS (SELECT 1 FROM stream_managers WHERE stream_id = s.id AND user_id = a.id AND NOT pending) AS is_manager,
+        EXISTS (SELECT 1 FROM stream_managers WHERE stream_id = s.id AND user_id = a.id AND pending AND NOT a.watch_only) AS is_offered,
         EXISTS (SELECT 1 FROM blocked_viewers WHERE stream_id = s.id AND user_id = a.id) AS is_blocked,
         (s.audience -> 'signed_in' = 'true') IS TRUE AS admits_all, a.self_registered IS TRUE AS is_self_registered,
         (a.company_subject IS NOT NULL AND s.audience -> 'groups' ?| a.sso_groups) IS TRUE AS shares_group,
-        (s.listed_since ->> lower(a.email))::timestamptz AS listed_at, a.email_claimed_at"
+        CASE WHEN NOT a.email_distrusted THEN (s.listed_since ->> lower(a.email))::timestamptz END AS listed_at, a.email_claimed_at"
     };
 }
 
@@ -76,16 +76,7 @@ macro_rules! is_replay {
     };
 }
 
-/// Whether the recording is a replay or recording that the public never gets.
-macro_rules! is_private {
-    () => {
-        "(r.private OR r.published_for IS NOT DISTINCT FROM 'audience')"
-    };
-}
-
-pub(super) use {
-    account_columns, broadcast_start, is_always_on, is_private, is_replay, period_columns, recording_columns,
-};
+pub(super) use {account_columns, broadcast_start, is_always_on, is_replay, period_columns, recording_columns};
 
 /// Rounds as PostgreSQL does when it casts to an integer, so that stored bounds compare equal.
 fn unix_ms(time: OffsetDateTime) -> u64 {
@@ -140,9 +131,8 @@ impl Subject {
     pub(super) fn read(row: &Row) -> StoreResult<Self> {
         let from_ms = column::<Option<u64>>(row, "trim_from_ms")?.unwrap_or(0);
         let trim = Trim { from_ms, to_ms: column(row, "trim_to_ms")? };
-        let is_for_audience = column::<Option<PublishedFor>>(row, "published_for")? == Some(PublishedFor::Audience);
         let facts = RecordingFacts {
-            is_private: is_for_audience || column(row, "private")?,
+            is_private: column(row, "private")?,
             is_draft: column(row, "draft")?,
             has_failed: column(row, "has_failed")?,
             has_expired: optional_ms(row, "expired_at")?.is_some(),
@@ -178,7 +168,7 @@ pub(super) fn candidates(relation: Relation) -> String {
             // The audience cannot rewind in the private drafts of a broadcast that never ends.
             format!("{exists} AND {is_current} AND NOT (r.draft AND r.private AND {})", is_always_on!())
         }
-        Relation::Public => format!("{exists} AND {is_current} AND NOT {}", is_private!()),
+        Relation::Public => format!("{exists} AND {is_current} AND NOT r.private"),
     }
 }
 

@@ -6,8 +6,7 @@ use proto::{NodeId, internal::NodeFailure};
 /// Failures this close together count as successive.
 const WINDOW_SECONDS: i64 = 300;
 
-/// $1 stream, $2 node, $3 service, $4 session, $5 the window in seconds. The event is written only if a webhook
-/// subscribes to it, because an older control-api cannot read its type.
+/// $1 stream, $2 node, $3 service, $4 session, $5 the window in seconds.
 const RECORD: &str = "
 WITH expired AS (
     DELETE FROM node_failures WHERE stream_id = $1 AND at <= now() - $5 * interval '1 second' AND (node, service) <> ($2, $3)
@@ -23,7 +22,6 @@ WITH expired AS (
         'session', id_text($4), 'nodes', (SELECT jsonb_agg(node ORDER BY at) FROM failed))
     FROM streams s
     WHERE s.id = $1 AND EXISTS (SELECT 1 FROM failed)
-      AND EXISTS (SELECT 1 FROM webhooks WHERE enabled AND 'stream.crash_suspected' = ANY (events))
 )
 SELECT node FROM failed ORDER BY at";
 

@@ -8,22 +8,14 @@ use uuid::Uuid;
 /// One kind of per-stream list of accounts, such as managers or blocked viewers.
 #[derive(Debug, Clone, Copy)]
 pub struct List {
-    /// Where accounts are added and removed.
     table: &'static str,
-    /// What is listed and counted.
-    rows: &'static str,
+    /// The expression for [`Person::pending`].
+    pending: &'static str,
 }
 
-/// Version 0.4 may add a manager who has an offer.
-const ALL_MANAGERS: &str =
-    "(SELECT *, false AS pending FROM stream_managers UNION ALL SELECT *, true FROM manager_offers o
-    WHERE NOT EXISTS (SELECT 1 FROM stream_managers WHERE stream_id = o.stream_id AND user_id = o.user_id)) listed";
-
-pub const MANAGERS: List = List { table: "stream_managers", rows: ALL_MANAGERS };
-/// Managers who have not accepted yet. They are listed and counted with the others.
-pub const OFFERS: List = List { table: "manager_offers", rows: ALL_MANAGERS };
-pub const BLOCKED: List =
-    List { table: "blocked_viewers", rows: "(SELECT *, false AS pending FROM blocked_viewers) listed" };
+/// Includes those who have not accepted yet.
+pub const MANAGERS: List = List { table: "stream_managers", pending: "pending" };
+pub const BLOCKED: List = List { table: "blocked_viewers", pending: "false" };
 
 fn person(row: &Row) -> StoreResult<Person> {
     read!(row, Person { id, email, display_name, added_at, pending })
@@ -31,9 +23,9 @@ fn person(row: &Row) -> StoreResult<Person> {
 
 impl List {
     fn select(self) -> String {
-        let rows = self.rows;
+        let Self { table, pending } = self;
         format!(
-            "SELECT id, email, display_name, added_at, pending FROM {rows} JOIN users ON id = user_id WHERE stream_id = $1"
+            "SELECT id, email, display_name, added_at, {pending} AS pending FROM {table} JOIN users ON id = user_id WHERE stream_id = $1"
         )
     }
 
@@ -73,28 +65,26 @@ impl List {
     }
 
     pub async fn count(self, db: &impl Db, stream: &StreamId) -> StoreResult<i64> {
-        let sql = format!("SELECT count(*) AS n FROM {} WHERE stream_id = $1", self.rows);
+        let sql = format!("SELECT count(*) AS n FROM {} WHERE stream_id = $1", self.table);
         db.run(&sql, &[stream]).await?.one(|row| column(row, "n"))
     }
 }
 
-/// Makes a pending manager an accepted one. False if the account has no offer.
-pub async fn accept(db: &impl Db, stream: &StreamId, user: UserId) -> StoreResult<bool> {
-    let sql = "WITH offer AS (DELETE FROM manager_offers WHERE stream_id = $1 AND user_id = $2 RETURNING *),
-               added AS (INSERT INTO stream_managers (stream_id, user_id, added_at) SELECT stream_id, user_id, added_at FROM offer ON CONFLICT DO NOTHING)
-               SELECT 1 FROM offer";
-    Ok(db.run(sql, &[stream, &user]).await?.changed == 1)
+/// Adds a pending manager, unless the account is a manager already.
+pub async fn offer(db: &impl Db, stream: &StreamId, user: UserId) -> StoreResult<()> {
+    let sql = "INSERT INTO stream_managers (stream_id, user_id, pending) VALUES ($1, $2, true) ON CONFLICT DO NOTHING";
+    db.run(sql, &[stream, &user]).await.map(drop)
 }
 
-/// Removes a manager, accepted or not. False if the account was neither.
-pub async fn remove_manager(db: &impl Db, stream: &StreamId, user: UserId) -> StoreResult<bool> {
-    let was_offered = OFFERS.remove(db, stream, user).await?;
-    Ok(MANAGERS.remove(db, stream, user).await? || was_offered)
+/// Makes a pending manager an accepted one. False if the account is not pending.
+pub async fn accept(db: &impl Db, stream: &StreamId, user: UserId) -> StoreResult<bool> {
+    let sql = "UPDATE stream_managers SET pending = false WHERE stream_id = $1 AND user_id = $2 AND pending";
+    Ok(db.run(sql, &[stream, &user]).await?.changed == 1)
 }
 
 /// The ids of the streams in the lists of the account `$1`: those that it owns, or has agreed to manage.
 pub(super) const OWN_STREAMS: &str = "SELECT id FROM streams WHERE owner_id = $1 AND deleted_at IS NULL
-    UNION SELECT stream_id FROM stream_managers WHERE user_id = $1";
+    UNION SELECT stream_id FROM stream_managers WHERE user_id = $1 AND NOT pending";
 
 pub async fn streams_of(db: &impl Db, user: UserId) -> StoreResult<Vec<StreamId>> {
     db.run(OWN_STREAMS, &[&user]).await?.all(|row| column(row, "id"))
@@ -102,11 +92,9 @@ pub async fn streams_of(db: &impl Db, user: UserId) -> StoreResult<Vec<StreamId>
 
 /// Locks the streams that an account manages for others until the transaction ends.
 pub async fn lock_managed(db: &impl Db, user: UserId) -> StoreResult<Vec<StreamId>> {
-    let sql = format!(
-        "SELECT id FROM streams s JOIN {ALL_MANAGERS} ON stream_id = id
-         WHERE user_id = $1 AND deleted_at IS NULL ORDER BY id FOR NO KEY UPDATE OF s"
-    );
-    db.run(&sql, &[&user]).await?.all(|row| column(row, "id"))
+    let sql = "SELECT id FROM streams s JOIN stream_managers ON stream_id = id
+               WHERE user_id = $1 AND deleted_at IS NULL ORDER BY id FOR NO KEY UPDATE OF s";
+    db.run(sql, &[&user]).await?.all(|row| column(row, "id"))
 }
 
 /// Locks the streams of others for which an account has made a credential, until the transaction ends.
@@ -116,29 +104,9 @@ pub async fn lock_touched(db: &impl Db, user: UserId) -> StoreResult<Vec<StreamI
                    UNION SELECT stream_id FROM stream_keys WHERE made_by = $1 UNION SELECT stream_id FROM outputs WHERE made_by = $1
                    UNION SELECT stream_id FROM clips WHERE made_by = $1 UNION SELECT stream_id FROM sources WHERE made_by = $1
                    UNION SELECT unnest(streams) FROM downloads WHERE made_by = $1
-                   UNION SELECT stream_id FROM stream_managers WHERE user_id = $1 UNION SELECT stream_id FROM manager_offers WHERE user_id = $1
+                   UNION SELECT stream_id FROM stream_managers WHERE user_id = $1
                ) ORDER BY id FOR NO KEY UPDATE";
     db.run(sql, &[&user]).await?.all(|row| column(row, "id"))
-}
-
-/// Streams with a valid credential whose issuer may have lost the right to it, each with that issuer.
-///
-/// Version 0.4 did not record who turned a restream on again, so one is left alone if somebody else has changed the stream's restreams.
-pub async fn departed_issuers(db: &impl Db) -> StoreResult<Vec<(StreamId, UserId)>> {
-    let sql = format!(
-        "SELECT DISTINCT s.id, made_by FROM (
-             SELECT stream_id, made_by, code_hash IS NOT NULL AS is_link FROM tokens WHERE user_id IS NULL AND revoked_at IS NULL AND expires_at > now()
-             UNION SELECT stream_id, made_by, false FROM stream_keys WHERE coalesce(expires_at > now(), true)
-             UNION SELECT stream_id, made_by, false FROM clips
-             UNION SELECT stream_id, made_by, false FROM sources WHERE consented <> '{{}}'
-             UNION SELECT stream_id, made_by, false FROM outputs o WHERE enabled AND NOT EXISTS (
-                 SELECT 1 FROM audit_log WHERE target = 'stream/' || o.stream_id AND action = 'stream.update_output'
-                   AND actor <> o.made_by AND detail -> 'enabled' = 'true')
-         ) made JOIN streams s ON s.id = stream_id LEFT JOIN users a ON a.id = made_by
-         WHERE s.deleted_at IS NULL AND made_by <> s.owner_id AND CASE WHEN a.id IS NULL OR a.disabled_at IS NOT NULL THEN NOT is_link
-             ELSE a.role <> 'admin' AND NOT EXISTS (SELECT 1 FROM {ALL_MANAGERS} WHERE listed.stream_id = s.id AND user_id = a.id) END"
-    );
-    db.run(&sql, &[]).await?.all(|row| Ok((column(row, "id")?, column(row, "made_by")?)))
 }
 
 /// Changes the owner. The previous one becomes a manager, and remains the maker of their keys, restreams and programme.
@@ -148,7 +116,7 @@ pub async fn transfer(db: &impl Db, stream: &StreamId, from: UserId, to: UserId)
         db.run(&format!("UPDATE {table} SET made_by = $2 WHERE stream_id = $1 AND made_by IS NULL"), &[stream, &from])
             .await?;
     }
-    remove_manager(db, stream, to).await?;
+    MANAGERS.remove(db, stream, to).await?;
     MANAGERS.add(db, stream, from).await
 }
 

@@ -19,14 +19,12 @@ use super::{
 use proto::{
     RecordingId, StreamId, UserId,
     access::{Action, Relation, Who},
-    api::{PublishedFor, Recording, Trim},
+    api::{PublishedFor, Recording},
     internal::{InventoryEntry, WORK_ENTRIES_MAX},
     stream::Visibility,
 };
 use time::OffsetDateTime;
 
-/// How long a recording waits after a broadcast that an older control-api ended.
-const LEGACY_WINDOW_SECONDS: u64 = 20;
 /// A recording runs at least this long, so that an edge has taken it before it stops.
 const DURATION_SECONDS_MIN: u64 = 8;
 /// As in `audience_from_ms`: media that arrives this soon after a change may have left the encoder before it.
@@ -35,7 +33,7 @@ const LATENCY_MARGIN_MS: u64 = 2_000;
 const PRIVATE_MARGIN_SECONDS: u64 = 40;
 
 const SELECT: &str = concat!(
-    "SELECT r.id, r.stream_id AS stream, r.title, r.duration_ms, r.bytes, r.gaps, r.keep, r.next, r.expired_draft, r.expired_trim_to_ms,
+    "SELECT r.id, r.stream_id AS stream, r.title, r.duration_ms, r.bytes, r.gaps, r.keep, r.next,
     coalesce(r.series_started_at, r.started_at) AS series_started_at, coalesce(r.problem, r.missing_track) AS problem,
     (SELECT ms_to_time(min(from_ms)) FROM recording_spans WHERE recording_id = r.id) AS media_from,
     (SELECT ms_to_time(max(until_ms)) FROM recording_spans WHERE recording_id = r.id) AS media_to, r.part_of,
@@ -53,8 +51,7 @@ const NEWEST_FIRST: &str =
 /// As its managers see it. Leaves the URLs empty.
 fn recording(row: &Row, Subject { periods, facts }: &Subject) -> StoreResult<Recording> {
     let stream_private = periods.visibility == Visibility::Private;
-    let by_default = if stream_private { PublishedFor::Audience } else { PublishedFor::Everyone };
-    let published_for = column::<Option<PublishedFor>>(row, "published_for")?.unwrap_or(by_default);
+    let published_for: Option<PublishedFor> = column(row, "published_for")?;
     let part_of: Option<RecordingId> = column(row, "part_of")?;
     let is_replay: bool = column(row, "is_replay")?;
     read!(
@@ -68,7 +65,7 @@ fn recording(row: &Row, Subject { periods, facts }: &Subject) -> StoreResult<Rec
             stream_private: stream_private,
             trim: facts.trim,
             part_of: part_of.filter(|_| is_replay),
-            published_for: is_replay.then_some(published_for),
+            published_for: published_for.filter(|_| is_replay),
             id,
             stream,
             title,
@@ -116,7 +113,7 @@ pub async fn list(
     access::select_allowed(db, &sql, &[stream, &at, &id], rows_max.unsigned_abs(), |row| visible(row, relation)).await
 }
 
-/// The recordings of a stream that are in their grace period, newest first, as they were before they expired.
+/// The recordings of a stream that are in their grace period, newest first.
 pub async fn list_expired(
     db: &impl Db,
     stream: &StreamId,
@@ -127,14 +124,7 @@ pub async fn list_expired(
         "{SELECT} WHERE s.id = $1 AND r.expired_at IS NOT NULL AND r.deleted_at IS NULL {NEWEST_FIRST} LIMIT $4"
     );
     let (at, id) = after.unzip();
-    db.run(&sql, &[stream, &at, &id, &rows_max]).await?.all(|row| {
-        let mut expired = recording(row, &Subject::read(row)?)?;
-        let to_ms = column(row, "expired_trim_to_ms")?;
-        expired.trim = expired.trim.map(|trim| Trim { to_ms, ..trim }).filter(|trim| *trim != Trim::default());
-        expired.draft = column(row, "expired_draft")?;
-        expired.keep = false;
-        Ok(expired)
-    })
+    db.run(&sql, &[stream, &at, &id, &rows_max]).await?.all(|row| recording(row, &Subject::read(row)?))
 }
 
 /// The recordings of the streams that an account owns or has agreed to manage, newest first.
@@ -231,8 +221,8 @@ pub async fn stop_ended(pg: &Pg) -> StoreResult<()> {
     let sql = "UPDATE recordings r SET stopped_at = now()
                WHERE stopped_at IS NULL AND started_at < now() - make_interval(secs => $1::int8::float8) AND NOT EXISTS (
                    SELECT 1 FROM broadcasts WHERE stream_id = r.stream_id
-                     AND (ended_at IS NULL OR interrupted OR coalesce(reconnect_until, ended_at + $2 * interval '1 second') > now()))";
-    pg.run(sql, &[&DURATION_SECONDS_MIN, &LEGACY_WINDOW_SECONDS]).await.map(drop)
+                     AND (ended_at IS NULL OR interrupted OR reconnect_until > now()))";
+    pg.run(sql, &[&DURATION_SECONDS_MIN]).await.map(drop)
 }
 
 /// Removes the rows of recordings whose files an edge has deleted. The id stays if a batch was never closed, so that its

@@ -1,7 +1,7 @@
 //! Publishing recordings, and taking them back.
 //!
-//! Triggers that version 0.4 relies on make a recording a draft when it becomes private under review, or when review begins. A replay for the
-//! audience is private and no draft, so the statements here set `private` first and `draft` afterwards.
+//! A trigger makes a recording a draft when it becomes private under review. A replay for the audience is private and no draft, so
+//! [`publish`] sets `private` first and `draft` afterwards.
 
 use super::{
     Db, StoreResult,
@@ -52,7 +52,7 @@ pub async fn publish(
     let ids = Vec::from_iter(excerpts.iter().map(|excerpt| excerpt.id));
     let left_out = other_parts(db, &ids).await?;
     make_drafts(db, &left_out).await?;
-    let sql = "UPDATE recordings SET private = $2 WHERE id = ANY ($1)";
+    let sql = "UPDATE recordings SET private = $2 WHERE id = ANY ($1) AND expired_at IS NULL";
     db.run(sql, &[&ids.as_slice(), &(published_for == PublishedFor::Audience)]).await?;
     let first = ids.first().copied();
     db.run("UPDATE streams SET replay_id = $2, updated_at = now() WHERE id = $1", &[stream, &first]).await?;
@@ -115,29 +115,6 @@ async fn close(db: &impl Db, recording: RecordingId) -> StoreResult<()> {
     db.run("SELECT 1 FROM hide_recordings($1)", &[&withdrawn.as_slice()]).await.map(drop)
 }
 
-/// A stream's replays for its audience. One that version 0.4 published counts if the stream is private.
-pub async fn for_audience(db: &impl Db, stream: &StreamId) -> StoreResult<Vec<RecordingId>> {
-    let sql = concat!(
-        "SELECT r.id FROM recordings r JOIN streams s ON s.id = r.stream_id WHERE s.id = $1 AND r.deleted_at IS NULL AND ",
-        is_replay!(),
-        " AND coalesce(r.published_for = 'audience', s.visibility = 'private')"
-    );
-    db.run(sql, &[stream]).await?.all(|row| column(row, "id"))
-}
-
-/// Keeps these replays published for the audience after a change of their stream, and closed to the public also for version 0.4.
-pub async fn keep_for_audience(db: &impl Db, ids: &[RecordingId]) -> StoreResult<()> {
-    if ids.is_empty() {
-        return Ok(());
-    }
-    let sql = "UPDATE recordings r SET private = true FROM streams s
-               WHERE r.id = ANY ($1) AND NOT r.private AND s.id = r.stream_id AND s.visibility <> 'private'";
-    db.run(sql, &[&ids]).await?;
-    db.run("UPDATE recordings SET draft = false, published_for = 'audience' WHERE id = ANY ($1)", &[&ids])
-        .await
-        .map(drop)
-}
-
 /// Marks the recording that a rehearsal has stopped in this transaction.
 pub async fn mark_rehearsal_start(db: &impl Db, stream: &StreamId) -> StoreResult<()> {
     let sql = "UPDATE recordings SET ends_in_rehearsal = true WHERE stream_id = $1 AND stopped_at = now()";
@@ -146,7 +123,7 @@ pub async fn mark_rehearsal_start(db: &impl Db, stream: &StreamId) -> StoreResul
 
 /// Ends the review of a stream's drafts, except for withdrawn replays and those that may reach into a rehearsal.
 pub async fn open_drafts(db: &impl Db, stream: &StreamId) -> StoreResult<()> {
-    let sql = "UPDATE recordings SET draft = expired_at IS NOT NULL, expired_draft = CASE WHEN expired_at IS NOT NULL THEN false END
+    let sql = "UPDATE recordings SET draft = false
                WHERE stream_id = $1 AND draft AND trim_from_ms IS NULL AND NOT ends_in_rehearsal AND deleted_at IS NULL";
     db.run(sql, &[stream]).await.map(drop)
 }

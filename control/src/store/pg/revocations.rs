@@ -22,7 +22,7 @@ pub struct Kind {
     implied: Option<&'static str>,
 }
 
-/// What else a former manager has made is withdrawn when control-api starts.
+/// [`withdraw_leftovers`] ends what else a former manager has made.
 pub const KINDS: [Kind; 15] = [
     Kind {
         name: "tokens and share links",
@@ -131,13 +131,11 @@ pub const KINDS: [Kind; 15] = [
     },
     Kind {
         name: "managers",
-        select: "SELECT stream_id, user_id FROM stream_managers UNION SELECT stream_id, user_id FROM manager_offers
-                 UNION SELECT id, owner_id FROM streams",
+        select: "SELECT stream_id, user_id FROM stream_managers UNION SELECT id, owner_id FROM streams",
         columns: "stream_id text, user_id uuid",
         stated: None,
         implied: Some(
-            ", offers AS (DELETE FROM manager_offers t WHERE NOT EXISTS (SELECT FROM replaced WHERE stream_id = t.stream_id AND user_id = t.user_id))
-             DELETE FROM stream_managers t WHERE NOT EXISTS (SELECT FROM replaced WHERE stream_id = t.stream_id AND user_id = t.user_id)",
+            "DELETE FROM stream_managers t WHERE NOT EXISTS (SELECT FROM replaced WHERE stream_id = t.stream_id AND user_id = t.user_id)",
         ),
     },
     Kind {
@@ -201,6 +199,14 @@ impl Kind {
         }
         Ok(count)
     }
+}
+
+/// The audit action of [`withdraw_leftovers`].
+pub const WITHDRAW_ACTION: &str = "stream.withdraw_credentials";
+
+/// Ends the credentials that accounts made for streams that they no longer manage.
+pub async fn withdraw_leftovers(db: &impl Db) -> StoreResult<()> {
+    db.run("SELECT 1 FROM withdraw_leftovers()", &[]).await.map(drop)
 }
 
 /// Replaces each main key that has ended with one that nobody knows. Rotating it gives a usable one.

@@ -1,6 +1,7 @@
 //! The cluster's encrypted secrets.
 
-use super::{Db, StoreResult};
+use super::{Db, StoreResult, column};
+use proto::version::MinorVersion;
 use time::OffsetDateTime;
 use uuid::Uuid;
 
@@ -34,10 +35,16 @@ pub struct SecretRow {
 
 /// All unexpired secrets, newest first. The database's clock decides which are active, so that all processes agree.
 pub async fn all(db: &impl Db) -> StoreResult<Vec<SecretRow>> {
-    let sql = "SELECT id, kind, public_key, sealed, active_from <= now() AS active, honoured_until FROM secrets
+    let sql = "SELECT id, kind, public_key, sealed, active_from <= now() AS active, honoured_until FROM cluster_secrets
                WHERE honoured_until IS NULL OR honoured_until > now() ORDER BY active_from DESC";
     let answer = db.run(sql, &[]).await?;
     answer.all(|row| read!(row, SecretRow { id, kind, public_key, sealed, active, honoured_until }))
+}
+
+/// The minor version that the database is migrated for. `None` before the first migration is complete.
+pub async fn cluster_version(db: &impl Db) -> StoreResult<Option<MinorVersion>> {
+    let name: Option<String> = db.run(kit::pg::VERSION_SQL, &[]).await?.one(|row| column(row, "version"))?;
+    Ok(name.as_deref().map(MinorVersion::of))
 }
 
 /// Lets one transaction at a time change secrets.
@@ -55,25 +62,25 @@ pub async fn insert(
     sealed: &[u8],
     active_in_seconds: i64,
 ) -> StoreResult<()> {
-    let sql = "INSERT INTO secrets (id, kind, public_key, sealed, active_from)
+    let sql = "INSERT INTO cluster_secrets (id, kind, public_key, sealed, active_from)
                VALUES ($1, $2, $3, $4, now() + $5 * interval '1 second')";
     db.run(sql, &[&id, &kind.as_str(), &public_key, &sealed, &active_in_seconds]).await.map(drop)
 }
 
 /// Retires the current secret of a kind. It stays valid for `seconds`.
 pub async fn retire(db: &impl Db, kind: Kind, seconds: i64) -> StoreResult<()> {
-    let sql = "UPDATE secrets SET honoured_until = now() + $2 * interval '1 second'
+    let sql = "UPDATE cluster_secrets SET honoured_until = now() + $2 * interval '1 second'
                WHERE kind = $1 AND honoured_until IS NULL";
     db.run(sql, &[&kind.as_str(), &seconds]).await.map(drop)
 }
 
 /// Expires previously retired secrets immediately.
 pub async fn drop_retired(db: &impl Db, kind: Kind) -> StoreResult<()> {
-    let sql = "UPDATE secrets SET honoured_until = now() WHERE kind = $1 AND honoured_until > now()";
+    let sql = "UPDATE cluster_secrets SET honoured_until = now() WHERE kind = $1 AND honoured_until > now()";
     db.run(sql, &[&kind.as_str()]).await.map(drop)
 }
 
 /// Replaces a secret's ciphertext, unless another process did so first.
 pub async fn reseal(db: &impl Db, id: Uuid, from: &[u8], to: &[u8]) -> StoreResult<()> {
-    db.run("UPDATE secrets SET sealed = $3 WHERE id = $1 AND sealed = $2", &[&id, &from, &to]).await.map(drop)
+    db.run("UPDATE cluster_secrets SET sealed = $3 WHERE id = $1 AND sealed = $2", &[&id, &from, &to]).await.map(drop)
 }

@@ -3,19 +3,14 @@
 use super::{Db, StoreResult, column};
 use crate::domain::account::Email;
 use proto::{StreamId, UserId};
-use time::{OffsetDateTime, macros::datetime};
-
-/// The `email_claimed_at` of an address that the provider does not vouch for. Only a later listing would make its account a member of
-/// an audience, in version 0.4 too.
-const NEVER: OffsetDateTime = datetime!(9999-01-01 0:00 UTC);
 
 /// Keeps the account's email out of audiences until a sign-in verifies it.
 pub async fn distrust_email(db: &impl Db, id: UserId) -> StoreResult<()> {
-    db.run("UPDATE users SET email_claimed_at = $2 WHERE id = $1", &[&id, &NEVER]).await.map(drop)
+    db.run("UPDATE users SET email_distrusted = true WHERE id = $1", &[&id]).await.map(drop)
 }
 
 pub async fn is_distrusted(db: &impl Db, id: UserId) -> StoreResult<bool> {
-    Ok(db.run("SELECT 1 FROM users WHERE id = $1 AND email_claimed_at = $2", &[&id, &NEVER]).await?.changed == 1)
+    Ok(db.run("SELECT 1 FROM users WHERE id = $1 AND email_distrusted", &[&id]).await?.changed == 1)
 }
 
 /// False if another account has that email.
@@ -46,9 +41,9 @@ pub struct Missing {
 
 pub async fn missing_for(db: &impl Db, stream: &StreamId, user: UserId) -> StoreResult<Option<Missing>> {
     let sql = "SELECT u.sso_groups_overage AND s.audience -> 'groups' -> 0 IS NOT NULL AS groups,
-                      (u.email_claimed_at = $3) IS TRUE AND s.audience -> 'users' -> 0 IS NOT NULL AS email
+                      u.email_distrusted AND s.audience -> 'users' -> 0 IS NOT NULL AS email
                FROM streams s, users u WHERE s.id = $1 AND u.id = $2 AND u.company_subject IS NOT NULL";
-    db.run(sql, &[stream, &user, &NEVER]).await?.first(|row| read!(row, Missing { groups, email }))
+    db.run(sql, &[stream, &user]).await?.first(|row| read!(row, Missing { groups, email }))
 }
 
 /// Enabled SSO accounts.

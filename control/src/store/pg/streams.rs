@@ -4,7 +4,7 @@
 
 use super::{
     Db, Row, StoreResult,
-    access::{self, account_columns, is_private, is_replay, period_columns},
+    access::{self, account_columns, is_replay, period_columns},
     account_limits::{limit_columns, limits},
     column,
 };
@@ -130,12 +130,10 @@ macro_rules! columns {
             ", s.id, s.title, s.owner_id AS owner, s.created_at, s.updated_at, s.starts_at, s.record, s.ladder, s.latency, u.display_name AS owner_name,
             s.slate, s.real_time, EXISTS (SELECT 1 FROM sources WHERE stream_id = s.id AND mode = 'on_demand') AS on_demand,
             s.allowed_sites, s.description, nullif(s.metadata, '{}') AS metadata,
-            s.video, s.summary, s.duration_minutes, s.expected_viewers, s.audience, s.review_recordings, r.id AS replay, ",
-            is_private!(),
-            " IS TRUE AS replay_is_private,
-            ARRAY(SELECT m.id FROM (SELECT user_id FROM stream_managers WHERE stream_id = s.id
-                                    UNION ALL SELECT user_id FROM manager_offers WHERE stream_id = s.id) added
-                  JOIN users m ON m.id = user_id WHERE m.disabled_at IS NULL AND NOT m.watch_only) AS managers,
+            s.video, s.summary, s.duration_minutes, s.expected_viewers, s.audience, s.review_recordings, r.id AS replay,
+            r.private IS TRUE AS replay_is_private,
+            ARRAY(SELECT m.id FROM stream_managers JOIN users m ON m.id = user_id
+                  WHERE stream_id = s.id AND m.disabled_at IS NULL AND NOT m.watch_only) AS managers,
             u.handle AS owner_handle, (SELECT p.id FROM pictures p WHERE p.stream_id = s.id) AS picture, c.node, c.epoch, c.protocol, c.session_id AS session,
             coalesce((SELECT started_at FROM broadcasts WHERE id = c.broadcast_id), c.since) AS since,
             (c.silent_session = c.session_id AND c.silent_since IS NOT NULL) IS TRUE AS stalled,
@@ -354,9 +352,11 @@ pub async fn list(
         Whose::All => (None, "$1::uuid IS NULL"),
         Whose::Own(user) => (
             Some(user),
-            "(s.owner_id = $1 OR s.id = ANY (ARRAY(SELECT stream_id FROM stream_managers WHERE user_id = $1)))",
+            "(s.owner_id = $1 OR s.id = ANY (ARRAY(SELECT stream_id FROM stream_managers WHERE user_id = $1 AND NOT pending)))",
         ),
-        Whose::Offered(user) => (Some(user), "s.id IN (SELECT stream_id FROM manager_offers WHERE user_id = $1)"),
+        Whose::Offered(user) => {
+            (Some(user), "s.id IN (SELECT stream_id FROM stream_managers WHERE user_id = $1 AND pending)")
+        }
     };
     let sql = format!(
         "{SELECT} WHERE s.deleted_at IS NULL AND ($5::jsonb IS NULL OR s.metadata @> $5) AND {condition}

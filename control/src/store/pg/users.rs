@@ -124,7 +124,8 @@ pub async fn link(db: &impl Db, id: UserId, issuer: &str, subject: &str) -> Stor
 
 /// Records what a sign-in shows about the account's email. `verified` is the identity's email if the provider has verified it.
 pub async fn note_verification(db: &impl Db, id: UserId, verified: Option<&Email>) -> StoreResult<()> {
-    let sql = "UPDATE users SET company_verified = $2::text IS NOT NULL, email_claimed_at = CASE WHEN $2::text IS NULL THEN email_claimed_at END
+    let sql = "UPDATE users SET company_verified = $2::text IS NOT NULL, email_claimed_at = CASE WHEN $2::text IS NULL THEN email_claimed_at END,
+                   email_distrusted = email_distrusted AND $2::text IS NULL
                WHERE id = $1 AND coalesce(lower(email) = lower($2), company_verified IS NULL)";
     db.run(sql, &[&id, &verified]).await.map(drop)
 }

@@ -38,8 +38,6 @@ impl Scene {
 #[actix_web::test]
 async fn the_backup_takes_over_and_hands_back_within_one_broadcast() {
     let scene = Scene::start("public").await;
-    let subscribe = "INSERT INTO webhooks (url, events, secret, paused_until) VALUES ('', '{stream.encoder_changed}', '', 'infinity')";
-    scene.test.database.run(subscribe).await;
     let primary = scene.live("c1").await.session;
     let backup = scene.ready_standby(true).await;
     let health = scene.show("/health").await;

@@ -70,7 +70,6 @@ async fn a_replay_for_the_audience_does_not_become_public_with_its_stream() {
     assert!(scene.plays(id, &member).await && !scene.plays(id, &Value::Null).await);
     assert_eq!((offered(Some(&ann)).await, offered(None).await), (json!(id), Value::Null));
     assert_eq!((scene.listed(Some(&ann), &Value::Null).await, scene.listed(None, &Value::Null).await), (1, 0));
-    assert_eq!(scene.test.database.count("recordings r WHERE recording_is_visible(r, 'public')").await, 0, "in 0.4");
 
     let path = scene.path(&format!("/recordings/{id}"));
     let opened = control.patch(&path, Some(&scene.owner), json!({ "private": false })).await.is(200).body;

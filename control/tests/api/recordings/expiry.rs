@@ -67,11 +67,6 @@ async fn an_expired_recording_can_be_restored_until_its_grace_period_ends() {
     assert_eq!(scene.fate(restored).await, "expired");
     assert!(scene.recordings().await.is_empty() && !scene.plays(restored, &Value::Null).await);
     assert_eq!(
-        scene.test.database.count("recordings WHERE keep AND draft AND trim_to_ms = 0").await,
-        3,
-        "closed to 0.4"
-    );
-    assert_eq!(
         scene.test.database.count("audit_log WHERE action = 'recording.expire' AND detail ->> 'reason' = 'age'").await,
         3
     );

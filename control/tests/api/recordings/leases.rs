@@ -150,7 +150,6 @@ async fn an_edge_with_another_store_gets_no_work_until_an_operator_adopts_it() {
         listed["edges"],
         json!([{ "edge": "edge-3", "problem": "store_not_shared", "segments_waiting": 0, "free_bytes": 7 }])
     );
-    scene.test.database.run("UPDATE recording_store SET reported_at = now() - interval '1 day'").await;
     assert_eq!(separate().await["wrong_store"], true, "it may only have started before its store was mounted");
 
     let adopt =

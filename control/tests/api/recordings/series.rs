@@ -86,16 +86,6 @@ async fn a_rollover_reveals_nothing_private() {
 }
 
 #[actix_web::test]
-async fn the_endless_recording_of_an_earlier_release_is_kept() {
-    let (scene, _) = Scene::recorded("public").await;
-    scene.test.database.run("UPDATE recordings SET predates_rollover = true").await;
-    scene.roll_over().await;
-    scene.roll_over().await;
-    assert_eq!(Vec::from_iter(scene.recordings().await.iter().map(|recording| recording.keep)), [false, false, true]);
-    scene.stop().await;
-}
-
-#[actix_web::test]
 async fn the_setting_takes_effect_at_once_and_survives_a_deletion() {
     let scene = Scene::start("public").await;
     let control = scene.test.another(&[("RECORDINGS_URL", "file:///recordings")]).await;

@@ -101,9 +101,10 @@ async fn the_migration_opens_nothing_and_closes_only_the_known_leaks() {
     }
     assert!(before.len() > 1_500 && closed.len() == 3, "{} cases, {closed:?}", before.len());
 
-    // The replays of private streams stay closed even if 0.4 makes the streams public.
+    // The replays of private streams stay closed when the streams become public.
     let sql = "SELECT r.id, stream_id, NULL::uuid AS token, trim_from_ms IS NOT NULL AS is_replay
-               FROM recordings r JOIN streams s ON s.id = stream_id WHERE visibility = 'private' AND NOT private AND NOT draft";
+               FROM recordings r JOIN streams s ON s.id = stream_id
+               WHERE visibility = 'private' AND (NOT private OR published_for = 'audience') AND NOT draft";
     let published = client.query_typed(sql, &[]).await.unwrap();
     database.run("UPDATE streams SET visibility = 'public'").await;
     assert!(!published.is_empty());

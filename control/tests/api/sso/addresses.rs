@@ -45,13 +45,11 @@ async fn an_unverified_address_opens_nothing_until_the_provider_is_trusted() {
         let email = &who.token.user.email;
         list(&scene, email).await;
         assert_eq!(scene.join(&who).await.is_problem(403, "not-in-audience").body["field"], "email");
-        let admitted = format!("users WHERE company_subject IS NOT NULL AND may_watch('{}', id)", scene.stream);
-        assert_eq!(scene.test.database.count(&admitted).await, 0, "in version 0.4");
         scene.control().post(&scene.path("/managers"), Some(&scene.owner), json!({ "email": email })).await.is(422);
     }
 
     // As version 0.4 made such an account.
-    scene.test.database.run("UPDATE users SET email_claimed_at = NULL WHERE email = 'email@example.org'").await;
+    scene.test.database.run("UPDATE users SET email_distrusted = false WHERE email = 'email@example.org'").await;
     list(&scene, "email@example.org").await;
     scene.join(&sso.sign_in_with(claims("email"), json!({})).await.unwrap()).await.is(200);
 

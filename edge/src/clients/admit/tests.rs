@@ -84,6 +84,7 @@ fn world_on(kv: Kv, limit: &str) -> World {
     let x = data_encoding::BASE64URL_NOPAD.encode(pair.public_key().as_ref());
     let replica = Replica::new(None);
     replica.learn_secrets(&PublishedSecrets {
+        version: proto::version::MinorVersion::own(),
         current: ClusterSecret::from_setting("one").encode(),
         previous: None,
         stream_key: ClusterSecret::from_bytes([7; 32]).encode(),

@@ -14,8 +14,9 @@ use proto::{
     event::Event,
     keys,
     node::Membership,
-    secret::PublishedSecrets,
+    secret::{PublishedSecrets, PublishedVersion},
     session::{Protocol, Role},
+    version::OtherVersion,
 };
 use serde::Deserialize;
 use std::{future::pending, sync::Arc, time::Duration};
@@ -75,6 +76,8 @@ pub struct Feed {
     numbers: Numbers,
     /// The deadline for the event whose sequence number was polled.
     late_at: Option<Instant>,
+    /// Why the edge must exit.
+    other_version: Option<OtherVersion>,
 }
 
 proto::debug_fields!(Feed { subscribed });
@@ -95,6 +98,7 @@ impl Feed {
             is_stale: false,
             numbers: Numbers::default(),
             late_at: None,
+            other_version: None,
         }
     }
 
@@ -103,9 +107,10 @@ impl Feed {
         self.tick(Scope::Full).await;
     }
 
-    /// Runs until `stop`.
-    pub async fn run(mut self, stop: CancellationToken) {
+    /// Runs until `stop`, or until it finds that the cluster has another version, which it returns.
+    pub async fn run(mut self, stop: CancellationToken) -> Option<OtherVersion> {
         stop.run_until_cancelled(self.forever()).await;
+        self.other_version
     }
 
     async fn forever(&mut self) {
@@ -113,7 +118,7 @@ impl Feed {
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         // `first` has loaded everything. If it failed, the subscription is unhealthy, which forces a full refresh.
         let mut count = 1_u32;
-        loop {
+        while self.other_version.is_none() {
             let late_at = self.late_at;
             let late = async {
                 match late_at {
@@ -228,7 +233,7 @@ impl Feed {
     }
 
     /// Loads the data of `scope`. Returns the last event's number before the read.
-    async fn refresh(&self, scope: Scope) -> Result<u64, KvError> {
+    async fn refresh(&mut self, scope: Scope) -> Result<u64, KvError> {
         let now = kit::clock::unix();
         let revoked = Cmd::on("ZRANGEBYSCORE", keys::REVOKED).num(now).arg("+inf").arg("WITHSCORES");
         let revoked = revoked.arg("LIMIT").num(0).num(super::REVOKED_MAX);
@@ -238,6 +243,12 @@ impl Feed {
         let replies = self.kv.run(commands).await?;
         let [number, secrets, controls, members, revoked] = <[_; 5]>::try_from(replies).map_err(|_| KvError::Shape)?;
         let number = number.text().and_then(|text| text.parse().ok()).unwrap_or(0);
+        if let Some(published) = secrets.json::<PublishedVersion>()?
+            && let Err(error) = published.version.require_own()
+        {
+            self.other_version = Some(error);
+            return Err(KvError::Shape);
+        }
         if let Some(membership) = members.json::<Membership>()? {
             self.listener.members(&membership);
         }

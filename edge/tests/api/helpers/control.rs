@@ -22,7 +22,7 @@ use std::{
 pub(crate) const SECRET: &str = "a secret of twenty-odd bytes";
 
 fn keyring() -> Keyring {
-    Keyring { current: ClusterSecret::from_setting(SECRET), previous: None }
+    Keyring { current: ClusterSecret::from_edge_secret(SECRET), previous: None }
 }
 
 /// What a control-api does with a request.

@@ -177,6 +177,7 @@ impl World {
         }
         let upstream: Vec<String> = fakes.iter().map(FakeSrs::upstream).collect();
         let secrets = PublishedSecrets {
+            version: proto::version::MinorVersion::own(),
             current: keyring.current.encode(),
             previous: None,
             stream_key: key_secret.encode(),

@@ -48,4 +48,5 @@ mod srt;
 mod support;
 mod twins;
 mod two_faced;
+mod upgrade;
 mod usage;

@@ -55,6 +55,8 @@ export const audit: typeof english = {
     "recording.unkeep": (who, what) => `${who} bewahrt eine Aufzeichnung von „${what}“ nicht mehr dauerhaft auf`,
     "clip.create": (who, what) => `${who} hat einen Link zu einem Ausschnitt von „${what}“ erstellt`,
     "clip.revoke": (who, what) => `${who} hat einen Link zu einem Ausschnitt von „${what}“ widerrufen`,
+    "stream.withdraw_credentials": (_, what) =>
+      `Die Zugangsdaten, die ein früherer Manager für „${what}“ erstellt hatte, wurden widerrufen`,
     "recording.expire": (_, what) => `Eine Aufzeichnung von „${what}“ ist abgelaufen`,
     "recording.erase": (_, what) =>
       `Eine abgelaufene Aufzeichnung von „${what}“ wurde aus Platzmangel vorzeitig gelöscht`,

@@ -57,6 +57,8 @@ export const audit = {
     "recording.unkeep": (who: string, what: string) => `${who} let a recording of “${what}” expire again`,
     "clip.create": (who: string, what: string) => `${who} created a clip link for “${what}”`,
     "clip.revoke": (who: string, what: string) => `${who} revoked a clip link for “${what}”`,
+    "stream.withdraw_credentials": (_: string, what: string) =>
+      `The credentials that a former manager had made for “${what}” were withdrawn`,
     "recording.expire": (_: string, what: string) => `A recording of “${what}” expired`,
     "recording.erase": (_: string, what: string) => `An expired recording of “${what}” was erased early to free space`,
     "recording.restore": (who: string, what: string) => `${who} restored an expired recording of “${what}”`,

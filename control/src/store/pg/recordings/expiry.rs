@@ -1,7 +1,4 @@
 //! Hides the recordings that are beyond their limits, brings them back, and erases them after their grace period.
-//!
-//! Version 0.4 has no grace period. So an expired recording is also stored as a kept draft with an empty trim,
-//! which 0.4 neither plays nor erases.
 
 use crate::{
     domain::expiry::{Check, Clocks},
@@ -20,10 +17,7 @@ const BATCH_MAX: u64 = 2_000;
 const RESERVE_BYTES_MIN: u64 = 1 << 30;
 
 const IS_EXPIRED: &str = "r.expired_at IS NOT NULL AND r.deleted_at IS NULL";
-/// Undoes an expiry, except for `keep`. Review may have begun meanwhile, and 0.4 may have published the recording.
-const UNHIDE: &str = "is_spared = false, expired_at = NULL, expired_draft = NULL, expired_trim_to_ms = NULL,
-    draft = r.draft AND (r.expired_draft OR r.private AND (SELECT review_recordings FROM streams WHERE id = r.stream_id)),
-    trim_to_ms = CASE WHEN r.trim_to_ms = 0 THEN r.expired_trim_to_ms ELSE r.trim_to_ms END";
+const UNHIDE: &str = "is_spared = false, expired_at = NULL";
 
 /// Which recordings count towards a limit.
 #[derive(Debug, Clone, Copy)]
@@ -34,11 +28,11 @@ enum Counted {
 
 impl Counted {
     fn condition(self) -> String {
-        let is_unkept = match self {
-            Self::Stored => "NOT keep",
-            Self::AlsoExpired => "(NOT keep OR expired_at IS NOT NULL)",
+        let counts = match self {
+            Self::Stored => "NOT keep AND expired_at IS NULL",
+            Self::AlsoExpired => "NOT keep",
         };
-        format!("r.stream_id = s.id AND r.deleted_at IS NULL AND {is_unkept} AND NOT {}", is_replay!())
+        format!("r.stream_id = s.id AND r.deleted_at IS NULL AND {counts} AND NOT {}", is_replay!())
     }
 }
 
@@ -82,8 +76,9 @@ pub async fn expire(pg: &Pg, default_days: Option<NonZeroU32>, now: OffsetDateTi
         "WITH due AS (
              SELECT id, min(reason) AS reason FROM ({}) beyond GROUP BY id, started_at ORDER BY started_at LIMIT {BATCH_MAX}
          ), hidden AS (
-             UPDATE recordings r SET expired_at = $2, expired_draft = draft, expired_trim_to_ms = trim_to_ms, draft = true, trim_to_ms = 0, keep = true
-             WHERE id = ANY (ARRAY(SELECT id FROM due)) AND deleted_at IS NULL AND NOT keep AND NOT {} RETURNING id, stream_id, title
+             UPDATE recordings r SET expired_at = $2
+             WHERE id = ANY (ARRAY(SELECT id FROM due)) AND deleted_at IS NULL AND expired_at IS NULL AND NOT keep AND NOT {}
+             RETURNING id, stream_id, title
          ), logged AS (
              INSERT INTO audit_log (action, target, detail)
              SELECT 'recording.expire', 'stream/' || stream_id, jsonb_build_object('recording', id_text(id), 'title', title, 'reason', reason)
@@ -109,7 +104,7 @@ pub async fn reprieve(
     now: OffsetDateTime,
 ) -> StoreResult<u64> {
     let sql = format!(
-        "UPDATE recordings r SET {UNHIDE}, keep = false WHERE stream_id = $3 AND {IS_EXPIRED} AND id NOT IN (SELECT id FROM ({}) beyond)",
+        "UPDATE recordings r SET {UNHIDE} WHERE stream_id = $3 AND {IS_EXPIRED} AND id NOT IN (SELECT id FROM ({}) beyond)",
         beyond_limits(Counted::AlsoExpired, "s.id = $3", "ALL")
     );
     Ok(db.run(&sql, &[&default_days.map(NonZeroU32::get), &now, stream]).await?.changed)
@@ -122,9 +117,8 @@ pub async fn restore(db: &impl Db, stream: &StreamId, id: RecordingId) -> StoreR
     Ok(db.run(&sql, &[stream, &id]).await?.changed == 1)
 }
 
-/// Erases the recordings that expired up to this time. One that a manager has published through version 0.4 comes back instead.
+/// Erases the recordings that expired up to this time.
 pub async fn erase(db: &impl Db, expired_until: OffsetDateTime) -> StoreResult<()> {
-    db.run(&format!("UPDATE recordings r SET {UNHIDE} WHERE {IS_EXPIRED} AND NOT draft"), &[]).await?;
     let sql = format!(
         "UPDATE recordings r SET deleted_at = now() WHERE {IS_EXPIRED} AND id = ANY (ARRAY(
              SELECT id FROM recordings r WHERE {IS_EXPIRED} AND expired_at <= $1 ORDER BY expired_at LIMIT {BATCH_MAX}))"

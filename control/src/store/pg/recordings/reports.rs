@@ -92,19 +92,19 @@ pub async fn finish(db: &impl Db, edge: &EdgeId, done: &FinishedRecording) -> St
 
 /// Returns the marker of the cluster's store, which is the first that was reported until an operator [adopts](adopt) another.
 pub async fn marker(db: &impl Db, reported: Option<&str>) -> StoreResult<Option<String>> {
-    // Version 0.2 replaces a marker that was not reported lately.
-    let sql = "WITH confirmed AS (
-        INSERT INTO recording_store AS known (marker) SELECT $1::text WHERE $1::text IS NOT NULL
-        ON CONFLICT (singleton) DO UPDATE SET reported_at = now() WHERE known.marker = $1
+    // The update changes nothing, but makes the statement return a marker that another has just inserted.
+    let sql = "WITH first AS (
+        INSERT INTO recording_store AS known (marker) SELECT $1::text WHERE $1::text IS NOT NULL AND NOT EXISTS (TABLE recording_store)
+        ON CONFLICT (singleton) DO UPDATE SET marker = known.marker
         RETURNING marker
     )
-    SELECT coalesce((TABLE confirmed), (SELECT marker FROM recording_store)) AS marker";
+    SELECT coalesce((TABLE first), (SELECT marker FROM recording_store)) AS marker";
     db.run(sql, &[&reported]).await?.one(|row| column(row, "marker"))
 }
 
 /// Makes an edge's store the cluster's. False if that edge has not reported a store lately.
 pub async fn adopt(db: &impl Db, edge: &EdgeId) -> StoreResult<bool> {
-    let sql = "UPDATE recording_store SET marker = e.marker, reported_at = now() FROM recording_edges e
+    let sql = "UPDATE recording_store SET marker = e.marker FROM recording_edges e
                WHERE e.edge = $1 AND e.marker IS NOT NULL AND e.reported_at + $2 * interval '1 second' > now()";
     Ok(db.run(sql, &[edge, &REPORT_TIMEOUT_SECONDS]).await?.changed == 1)
 }

@@ -51,6 +51,7 @@ fn placement(stream: &str) -> Placement {
 
 async fn fill(kv: &Kv) {
     let secrets = PublishedSecrets {
+        version: proto::version::MinorVersion::own(),
         current: ClusterSecret::from_setting("one").encode(),
         previous: None,
         stream_key: ClusterSecret::from_setting("keys").encode(),
