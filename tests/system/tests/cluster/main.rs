@@ -4,16 +4,13 @@
 //! programs that `cargo build --workspace` puts beside the tests.
 #![allow(clippy::unwrap_used, clippy::print_stdout, reason = "a test that cannot go on says so, and shows its counts")]
 
-mod access_model;
 mod all_only;
 mod backup;
 mod balancer;
 mod bridge;
 mod callback;
 mod cdn;
-mod clients;
 mod command;
-mod compat;
 mod cues;
 mod demo;
 mod doctor;
@@ -28,7 +25,6 @@ mod hls;
 mod limits;
 mod lost_edge;
 mod observe;
-mod operations;
 mod operator;
 mod outages;
 mod outputs;

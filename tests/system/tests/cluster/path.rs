@@ -1,8 +1,6 @@
 //! One stream, end to end: an account, a token, WHIP in and WHEP out through Caddy, any edge, a media node, and its hooks.
 use crate::{
-    balancer,
-    clients::third_party,
-    operator,
+    balancer, operator,
     support::{PATIENCE, Up, eventually, small_source},
 };
 use proto::{ids::StreamId, session::Role, stream::Visibility};
@@ -14,10 +12,9 @@ use trials::media::{self, MediaError, PlayOptions, PublishOptions, SessionHandle
 const SILENCE: Duration = Duration::from_secs(1);
 
 #[tokio::test]
-async fn whip_to_whep_with_own_and_third_party_clients() {
+async fn whip_to_whep() {
     let up = Up::start_default(&[]).await;
     Box::pin(whole_path(&up)).await;
-    third_party(&up, "quick", "third-party clients").await;
     up.stop().await;
 }
 

@@ -6,7 +6,6 @@ use proto::{
     stream::Visibility,
 };
 use std::{
-    net::IpAddr,
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -66,11 +65,6 @@ impl Up {
     /// Two of everything with the given media nodes.
     pub(crate) async fn start(media: Media) -> Self {
         Self::start_with(media, |options| options).await
-    }
-
-    /// The same for clients that come to `host`.
-    pub(crate) async fn start_at(media: Media, host: IpAddr) -> Self {
-        Self::start_with(media, |options| Options { host, ..options }).await
     }
 
     /// The same with other options.
