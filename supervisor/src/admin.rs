@@ -2,7 +2,7 @@
 
 use crate::api::{Api, ApiError};
 use proto::api::{PasswordReset, User};
-use reqwest::{Method, StatusCode};
+use reqwest::Method;
 use serde::{Deserialize, Serialize};
 
 /// Exists once the first administrator has been created, so it also shows that the cluster has had a database.
@@ -17,7 +17,7 @@ pub struct Admin {
     pub email: String,
     /// The account's initial password, for scripts. It is never printed, and ends when its user sets one.
     pub password: String,
-    /// control-api's `KEYSTONE_LOCAL_TOKEN`, valid until the cluster stops.
+    /// control-api's `KEYSTONE_LOCAL_TOKEN`, valid until the cluster stops. `None` until it has started.
     pub token: Option<String>,
     /// The origin of the web UI.
     pub web: Option<String>,
@@ -32,16 +32,11 @@ impl Admin {
         Self { api, email: EMAIL.to_owned(), password: password.to_owned(), token: None, web: None }
     }
 
-    /// A client with an administrator's rights. A control-api of 0.3 has no local token, and needs the initial password.
+    /// A client with an administrator's rights. Fails if control-api refuses the token.
     pub async fn connect(&self) -> Result<Api, ApiError> {
-        let api = Api::new(&self.api);
-        if let Some(local) = self.token.as_ref().map(|token| api.with_bearer(token)) {
-            match local.value(Method::GET, "/v1/auth/me", None).await {
-                Err(ApiError::Status { status: StatusCode::UNAUTHORIZED, .. }) => {}
-                result => return result.map(|_| local),
-            }
-        }
-        api.sign_in(&self.email, &self.password).await
+        let api = Api::new(&self.api).with_bearer(self.token.as_deref().unwrap_or_default());
+        api.value(Method::GET, "/v1/auth/me", None).await?;
+        Ok(api)
     }
 
     /// The account that local commands act as, and a link that sets its password. The link works once, within a day.

@@ -84,7 +84,6 @@ impl ClusterArgs {
             embedded_web_ui: None,
             rate_limits: defaults.rate_limits,
             durable: defaults.durable,
-            nodes_convert: false,
             public: None,
             https: false,
             prints_link: false,

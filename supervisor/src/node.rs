@@ -16,15 +16,6 @@ use std::{net::Ipv4Addr, time::Duration};
 const NICENESS: i32 = -10;
 const UDP_ADDRESS_SINCE: [u32; 3] = [7, 0, 67];
 const TEMPLATE: &str = include_str!("../../deploy/srs.conf.local");
-/// The template's settings that differed in 0.2.
-const SETTINGS_OF_0_2: [(&str, &str); 3] = [
-    ("mw_latency 0;", "mw_latency 100;"),
-    ("rtmp_to_rtc     off;", "rtmp_to_rtc     on;"),
-    (
-        "hls        { enabled off; }",
-        "hls { enabled on; hls_path ./html; hls_fragment 2; hls_window 24; hls_ctx off; hls_ts_ctx off; }",
-    ),
-];
 
 #[derive(Clone)]
 pub struct Node {
@@ -33,8 +24,6 @@ pub struct Node {
     pub ports: Ports,
     /// Its secret, a path segment of its hooks.
     pub secret: String,
-    /// See [`Options::nodes_convert`](crate::plan::Options::nodes_convert).
-    pub converts: bool,
     /// The loopback port that receives its hooks and heartbeats.
     pub hooks: u16,
 }
@@ -100,12 +89,8 @@ impl Node {
     fn srs_conf(&self, version: &str) -> Result<String, TemplateError> {
         let p = self.ports;
         let k = self.index;
-        let mut template = TEMPLATE.to_owned();
-        if self.converts {
-            template = SETTINGS_OF_0_2.iter().fold(template, |text, (new, old)| text.replace(new, old));
-        }
         fill(
-            &template,
+            TEMPLATE,
             &[
                 ("NODE", self.id()),
                 ("RTMP_PORT", p.node_rtmp(k).to_string()),
@@ -167,16 +152,7 @@ mod tests {
     const SHIPPED: &str = "7.0.221";
 
     fn node(index: u16) -> Node {
-        Node { index, ports: Ports::new(0).unwrap(), secret: "s3cret".into(), converts: false, hooks: 8881 }
-    }
-
-    #[test]
-    fn a_node_can_have_the_settings_of_0_2() {
-        let current = node(0).srs_conf(SHIPPED).unwrap();
-        let previous = Node { converts: true, ..node(0) }.srs_conf(SHIPPED).unwrap();
-        for (new, old) in SETTINGS_OF_0_2 {
-            assert!(current.contains(new) && previous.contains(old) && !previous.contains(new), "{new}");
-        }
+        Node { index, ports: Ports::new(0).unwrap(), secret: "s3cret".into(), hooks: 8881 }
     }
 
     #[test]

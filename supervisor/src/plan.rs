@@ -64,8 +64,6 @@ pub struct Options {
     pub rate_limits: bool,
     /// Whether PostgreSQL syncs to disk. Tests turn it off, which saves seconds at each start and stop.
     pub durable: bool,
-    /// Whether SRS converts RTMP to WebRTC and packages HLS, as with the `srs.conf` of 0.2. Edges before 0.3 need that.
-    pub nodes_convert: bool,
     /// How other machines reach it (`keystone up --public`).
     pub public: Option<Public>,
     /// Whether Caddy also serves HTTPS, with a CA of its own (`keystone up --https`).
@@ -88,7 +86,6 @@ impl Options {
             scope: Scope::All,
             rate_limits: true,
             durable: true,
-            nodes_convert: false,
             public: None,
             https: false,
             prints_link: false,
@@ -243,7 +240,6 @@ impl Plan {
             index,
             ports,
             secret: secrets.nodes[&node::id(index)].clone(),
-            converts: options.nodes_convert,
             hooks: match options.scope {
                 // Outlives any one process that takes hooks.
                 Scope::All => ports.hooks(),

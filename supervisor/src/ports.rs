@@ -201,7 +201,7 @@ impl Ports {
         19850 + self.shift + k
     }
 
-    /// HTTP-FLV of node `k`, and its HLS with `Options::nodes_convert`.
+    /// HTTP-FLV of node `k`.
     pub fn node_http(self, k: u16) -> u16 {
         18080 + self.shift + k
     }
