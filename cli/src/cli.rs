@@ -56,6 +56,8 @@ pub enum Command {
         api: ApiArgs,
     },
     /// Show whether the cluster is healthy, with its nodes, edges, streams and sessions.
+    ///
+    /// Exits with 1 unless it says OK.
     Status(Status),
     /// List, add, drain and remove media nodes.
     Nodes {

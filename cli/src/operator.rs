@@ -1,7 +1,7 @@
 //! The commands that manage a running cluster. They call control-api through [`client::ApiClient`], as the signed-in
 //! account, which must be an administrator only for some of them.
 //!
-//! The cluster may be older or newer than this tool, so `--json` prints a response with all its fields, known or not.
+//! Text is made from a response's `proto` type. `--json` prints the response as it was sent.
 
 mod access;
 mod address;
@@ -19,6 +19,8 @@ mod profile;
 mod read;
 mod recordings;
 mod route;
+#[cfg(test)]
+mod samples;
 mod shown;
 mod status;
 mod streams;
@@ -26,7 +28,7 @@ mod table;
 mod tokens;
 mod usage;
 mod users;
-pub(crate) mod view;
+mod version;
 mod webhooks;
 
 use crate::cli::{
@@ -60,11 +62,11 @@ pub async fn logout(args: ApiArgs, config: Config) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// `keystone status`. Exit code 1 when a part of the cluster did not answer.
+/// `keystone status`. Exit code 1 unless it says OK.
 pub async fn status(args: Status, config: Config) -> anyhow::Result<ExitCode> {
     let mut client = ApiClient::open(&args.api, &config).await?;
     loop {
-        let snapshot = status::Snapshot::fetch(&mut client).await;
+        let snapshot = status::Snapshot::fetch(&mut client).await?;
         let written = if args.api.json {
             say::write(&snapshot.json())
         } else {
@@ -72,7 +74,7 @@ pub async fn status(args: Status, config: Config) -> anyhow::Result<ExitCode> {
             say::write(&format!("{}{lines}", if args.watch { CLEAR } else { "" }))
         };
         if !args.watch || !written {
-            return Ok(if snapshot.whole() { ExitCode::SUCCESS } else { ExitCode::FAILURE });
+            return Ok(if snapshot.is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE });
         }
         tokio::time::sleep(WATCH_INTERVAL).await;
     }
@@ -243,7 +245,7 @@ pub async fn webhooks(api: ApiArgs, command: WebhooksCommand, config: Config) ->
 pub async fn health(api: ApiArgs, stream: &str, config: Config) -> anyhow::Result<ExitCode> {
     let mut client = ApiClient::open(&api, &config).await?;
     let report = health::fetch(&mut client, stream).await?;
-    CommandOutput::lines(health::lines(stream, &report), report).print(api.json);
+    CommandOutput::lines(report.lines(stream), report.json).print(api.json);
     Ok(ExitCode::SUCCESS)
 }
 
@@ -258,7 +260,8 @@ pub async fn ladder(api: ApiArgs, stream: &str, set: Option<Ladder>, config: Con
 pub async fn route(api: ApiArgs, stream: &str, config: Config) -> anyhow::Result<ExitCode> {
     let mut client = ApiClient::open(&api, &config).await?;
     let explained = client.get(&format!("/v1/streams/{stream}/route?explain=1")).await?;
-    CommandOutput::lines(route::lines(stream, &explained), explained).print(api.json);
+    let lines = route::lines(stream, &client.parse(&explained).await?);
+    CommandOutput::lines(lines, explained).print(api.json);
     Ok(ExitCode::SUCCESS)
 }
 

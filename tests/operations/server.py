@@ -178,7 +178,14 @@ class Server(Cluster):
         assert len(decoded) >= 10, decoded
         return decoded
 
+    def status(self) -> str:
+        """The text of `keystone status`, whose exit code must agree with its first word."""
+        command = [*AS_SERVICE, "keystone", "status", "--data", str(self.data)]
+        done = subprocess.run(command, capture_output=True, text=True, timeout=WAIT_TIMEOUT)
+        assert done.returncode == (0 if done.stdout.startswith("OK") else 1), f"{done.returncode}: {done.stdout}{done.stderr}"
+        return done.stdout
+
     def wait_for_status(self, pattern: str) -> None:
-        until(f"the status matches {pattern}", lambda: re.match(pattern, self.text("status"), re.DOTALL))
+        until(f"the status matches {pattern}", lambda: re.match(pattern, self.status(), re.DOTALL))
 
 

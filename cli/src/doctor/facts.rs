@@ -1,8 +1,7 @@
 //! The data that the checks evaluate.
 
 use super::srs_conf::HookLines;
-use proto::api::{ClientConnection, ClusterProblem, Integrations};
-use serde::Deserialize;
+use proto::api::{ClientConnection, ClusterProblem, Diagnostics, Integrations, RecordingStorage};
 use std::{collections::BTreeMap, net::SocketAddr};
 
 /// A query's result, or its error message.
@@ -21,7 +20,7 @@ pub struct Facts {
     pub integrations: Option<ProbeResult<Integrations>>,
     pub problems: Option<ProbeResult<Vec<ClusterProblem>>>,
     pub visit: Option<ProbeResult<Visit>>,
-    pub storage: Option<ProbeResult<Storage>>,
+    pub storage: Option<ProbeResult<RecordingStorage>>,
     /// control-api has `RECORDINGS_URL`.
     pub recordings_enabled: bool,
     pub postgres: Option<ProbeResult<Postgres>>,
@@ -65,7 +64,7 @@ impl Facts {
 
     /// The public URLs and CORS origins, as control-api reports them.
     pub fn reported_settings(&self) -> Option<&BTreeMap<String, String>> {
-        self.diagnostics.as_ref()?.as_ref().ok()?.settings.as_ref()
+        Some(&self.diagnostics.as_ref()?.as_ref().ok()?.settings)
     }
 
     /// A non-empty setting, from this machine or else from control-api.
@@ -148,8 +147,8 @@ pub struct Service {
     pub unreachable_edges: Vec<String>,
     /// Whether an edge has found ffmpeg, if its metrics were read and say so.
     pub has_ffmpeg: Option<bool>,
-    /// Whether an edge has `EDGE_SRT_PASSPHRASE`. `None` if control-api is too old to report it.
-    pub has_srt_passphrase: Option<bool>,
+    /// Whether an edge has `EDGE_SRT_PASSPHRASE`.
+    pub has_srt_passphrase: bool,
     /// An edge's used and total transcoding budget in millicores. `None` if it does not transcode.
     pub transcoding: Option<(u64, u64)>,
     /// The result of an edge's test of its video encoder, if it reports one.
@@ -198,53 +197,4 @@ pub struct Visit {
     pub seen: ClientConnection,
     /// This machine has the address that control-api saw.
     pub is_own_address: bool,
-}
-
-/// The parts of `GET /v1/diagnostics` that are checked.
-#[derive(Debug, Clone, Default, Deserialize)]
-pub struct Diagnostics {
-    pub registration_open: bool,
-    pub quotas: BTreeMap<String, Option<u64>>,
-    pub seals: Seals,
-    pub webhooks: Webhooks,
-    pub restreams: Restreams,
-    pub sources_failing: Option<u64>,
-    pub settings: Option<BTreeMap<String, String>>,
-}
-
-#[derive(Debug, Clone, Default, Deserialize)]
-pub struct Seals {
-    pub stale: u64,
-    pub unreadable: u64,
-}
-
-#[derive(Debug, Clone, Default, Deserialize)]
-pub struct Webhooks {
-    pub total: u64,
-    pub disabled: u64,
-    pub failing: u64,
-    pub pending: u64,
-    pub oldest_pending_seconds: Option<u64>,
-}
-
-#[derive(Debug, Clone, Default, Deserialize)]
-pub struct Restreams {
-    pub total: u64,
-    pub failing: u64,
-}
-
-/// `GET /v1/recordings/storage`.
-#[derive(Debug, Clone, Default, Deserialize)]
-pub struct Storage {
-    pub edges: Vec<EdgeStorage>,
-    pub disk: Option<proto::api::DiskForecast>,
-    pub expiry_paused: Option<proto::api::ExpiryPause>,
-}
-
-#[derive(Debug, Clone, Default, Deserialize)]
-pub struct EdgeStorage {
-    pub edge: String,
-    /// Text, because a newer edge may report problems that this version does not know.
-    pub problem: Option<String>,
-    pub segments_waiting: u64,
 }

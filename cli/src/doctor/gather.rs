@@ -6,17 +6,13 @@ use super::{
 };
 use crate::{
     cli::Doctor,
-    operator::{
-        client::{ApiClient, ClientError, folder, uses_profile},
-        view::{View, field},
-    },
+    operator::client::{ApiClient, ClientError, folder, uses_profile},
 };
 use proto::{
     api::{self, ClusterProblem, Page, Site},
-    fleet::EdgeInfo,
+    fleet::{ControlInfo, EdgeInfo},
 };
 use serde::de::DeserializeOwned;
-use serde_json::Value;
 use std::path::Path;
 use supervisor::config::Config;
 use url::Url;
@@ -75,11 +71,11 @@ async fn cluster(args: &Doctor, config: &Config, facts: &mut Facts) {
     facts.diagnostics = Some(report(&mut client, "/v1/diagnostics").await);
     facts.integrations = Some(report(&mut client, "/v1/diagnostics/integrations").await);
     facts.problems = Some(report::<Page<ClusterProblem>>(&mut client, "/v1/problems").await.map(|page| page.items));
-    facts.storage = Some(match report::<Value>(&mut client, "/v1/site").await {
+    facts.storage = Some(match report::<Site>(&mut client, "/v1/site").await {
         Ok(site) => {
-            let site = View::<Site>::new(&site);
-            facts.recordings_enabled = field!(site.recordings).is(true);
-            probe_storage(&mut client).await
+            facts.recordings_enabled = site.recordings;
+            // Each edge writes a segment to the store and reads it back.
+            report(&mut client, "/v1/recordings/storage?probe=true").await
         }
         Err(why) => Err(why),
     });
@@ -87,18 +83,17 @@ async fn cluster(args: &Doctor, config: &Config, facts: &mut Facts) {
     let offset_ms = web::clock_offset(&http, client.base()).await;
     facts.clocks.extend(offset_ms.map(|ms| ("the API".to_owned(), ms)));
     let now = stores::now_ms().saturating_add(offset_ms.unwrap_or_default());
-    let list = async |client: &mut ApiClient, path: &str| -> ProbeResult<Vec<Value>> {
-        client.all(path, LIST_MAX).await.map(|(items, _)| items).map_err(|error| error.to_string())
-    };
-    facts.nodes =
-        Some(list(&mut client, "/v1/nodes").await.map(|items| items.iter().map(|item| node(item, now)).collect()));
+    let nodes = list(&mut client, "/v1/nodes").await;
+    facts.nodes = Some(nodes.map(|nodes| nodes.into_iter().map(|item| node(item, now)).collect()));
     let mut services = Vec::new();
     let mut failed = None;
-    for (kind, path) in [("control", "/v1/controls"), ("edge", "/v1/edges")] {
-        match list(&mut client, path).await {
-            Ok(items) => services.extend(items.iter().map(|item| service(kind, item))),
-            Err(why) => failed = Some(why),
-        }
+    match list(&mut client, "/v1/controls").await {
+        Ok(controls) => services.extend(controls.into_iter().map(control)),
+        Err(why) => failed = Some(why),
+    }
+    match list(&mut client, "/v1/edges").await {
+        Ok(edges) => services.extend(edges.into_iter().map(edge)),
+        Err(why) => failed = Some(why),
     }
     if !facts.on_server {
         // Their addresses are private, and may belong to other hosts on this machine's network.
@@ -115,65 +110,47 @@ async fn cluster(args: &Doctor, config: &Config, facts: &mut Facts) {
     facts.services = Some(failed.map_or(Ok(asked), Err));
 }
 
-/// Stands for the problem of an edge that reports none, but has not responded to the probe.
-pub(super) const UNPROBED: &str = "unprobed";
-
-/// Has each edge write a segment to the store and read it back.
-async fn probe_storage(client: &mut ApiClient) -> ProbeResult<super::facts::Storage> {
-    let mut storage: Value = report(client, "/v1/recordings/storage?probe=true").await?;
-    let edges = storage.get_mut("edges").and_then(Value::as_array_mut).into_iter().flatten();
-    for edge in edges.filter_map(Value::as_object_mut).filter(|edge| !edge.contains_key("probed")) {
-        edge.entry("problem").or_insert_with(|| UNPROBED.into());
-    }
-    serde_json::from_value(storage).map_err(|error| format!("unexpected state of the store: {error}"))
-}
-
 async fn report<T: DeserializeOwned>(client: &mut ApiClient, path: &str) -> ProbeResult<T> {
-    match client.get(path).await {
-        Ok(report) => {
-            serde_json::from_value(report).map_err(|error| format!("unexpected response from {path}: {error}"))
-        }
-        Err(ClientError::Refused { status, .. }) if status == 404 => Err("needs a newer control-api".to_owned()),
-        Err(error) => Err(error.to_string()),
-    }
+    client.read(path).await.map_err(|error| error.to_string())
 }
 
-fn text<T>(value: View<'_, T>) -> String {
-    value.as_str().unwrap_or_default().to_owned()
+async fn list<T: DeserializeOwned>(client: &mut ApiClient, path: &str) -> ProbeResult<Vec<T>> {
+    client.list(path, LIST_MAX).await.map(|list| list.items).map_err(|error| error.to_string())
 }
 
-fn node(item: &Value, now: i64) -> Node {
-    let item = View::<api::Node>::new(item);
-    let failed = field!(item.checks).items().filter(|check| field!(check.ok).is(false));
+fn node(item: api::Node, now: i64) -> Node {
+    let failed = item.checks.into_iter().filter(|check| !check.ok);
     Node {
-        id: text(field!(item.id)),
-        state: text(field!(item.state)),
-        version: text(field!(item.info?.version)),
-        warnings: field!(item.warnings).items().map(text).collect(),
-        silent_ms: field!(item.info?.seen_at_ms).get().map(|at| now.saturating_sub_unsigned(at)),
-        failed: failed.map(|check| (text(field!(check.check)), text(field!(check.why)))).collect(),
-        cordoned: field!(item.cordoned).is(true),
-        addresses: field!(item.public).items().map(text).collect(),
+        id: item.id,
+        state: item.state,
+        silent_ms: item.info.as_ref().map(|info| now.saturating_sub_unsigned(info.seen_at_ms)),
+        version: item.info.map(|info| info.version).unwrap_or_default(),
+        warnings: item.warnings,
+        failed: failed.map(|check| (check.check, check.why)).collect(),
+        cordoned: item.cordoned,
+        addresses: item.public,
     }
 }
 
-fn service(kind: &'static str, item: &Value) -> Service {
-    // A control-api has only the id, URL and version of these.
-    let item = View::<EdgeInfo>::new(item);
+fn control(item: ControlInfo) -> Service {
+    Service { kind: "control", id: item.id.to_string(), url: item.url, version: item.version, ..Service::default() }
+}
+
+fn edge(item: EdgeInfo) -> Service {
     Service {
-        kind,
-        id: text(field!(item.id)),
-        url: text(field!(item.url)),
-        version: text(field!(item.version)),
+        kind: "edge",
+        id: item.id.to_string(),
+        url: item.url,
+        version: item.version,
         answers: Vec::new(),
-        receive_buffer_bytes: field!(item.load.receive_buffer_bytes?).get(),
-        unreachable_edges: field!(item.unreachable_edges).items().map(text).collect(),
+        receive_buffer_bytes: item.load.receive_buffer_bytes,
+        unreachable_edges: item.unreachable_edges.iter().map(ToString::to_string).collect(),
         has_ffmpeg: None,
-        has_srt_passphrase: field!(item.has_srt_passphrase).get(),
-        transcoding: field!(item.transcoding?)
-            .get()
+        has_srt_passphrase: item.has_srt_passphrase,
+        transcoding: item
+            .transcoding
             .map(|capacity| (u64::from(capacity.used_millicores), u64::from(capacity.budget_millicores))),
-        encoder_test: field!(item.encoder_test?).get(),
+        encoder_test: item.encoder_test,
     }
 }
 

@@ -2,11 +2,10 @@
 
 use super::{
     client::{ApiClient, ClientError},
-    read::{cell, optional_cell, typed},
+    read::{cell, optional_cell, text},
     shown::CommandOutput,
     table::Table,
     users,
-    view::{View, field},
 };
 use crate::cli::{AccessCommand, AudienceArgs, StreamSettings};
 use anyhow::{Context as _, Result};
@@ -39,15 +38,15 @@ pub(crate) async fn run(client: &mut ApiClient, command: AccessCommand) -> Resul
             (format!("{stream} belongs to {email}."), changed)
         }
         AccessCommand::Invite { stream, name, viewer_id } => {
-            let playback: Playback = typed(&client.get(&path(&stream, "/playback")).await?)?;
+            let playback: Playback = client.read(&path(&stream, "/playback")).await?;
             let body = json!({ "action": "play", "invitation": true, "name": name, "viewer_id": viewer_id });
             let issued = client.post(&path(&stream, "/tokens"), &body).await?;
-            let IssuedToken { code, .. } = typed(&issued)?;
+            let IssuedToken { code, .. } = client.parse(&issued).await?;
             (format!("{}?k={}", cell(&playback.watch), optional_cell(code.as_deref())), issued)
         }
         AccessCommand::RevokeViewer { stream, viewer_id } => {
             let done = client.post(&path(&stream, "/tokens:revoke"), &json!({ "viewer_id": viewer_id })).await?;
-            let RevokedTokens { revoked } = typed(&done)?;
+            let RevokedTokens { revoked } = client.parse(&done).await?;
             let shown = CommandOutput::line(format!("Revoked tokens: {revoked}."), done);
             let hint =
                 "No token has this viewer id. That of an account is `user:` and its id, as the attendance lists it.";
@@ -63,7 +62,7 @@ pub(crate) async fn run(client: &mut ApiClient, command: AccessCommand) -> Resul
         }
         AccessCommand::Announce { stream, kind } => {
             let queued = client.post(&path(&stream, "/announcements"), &json!({ "kind": kind })).await?;
-            let Announcements { recipients, .. } = typed(&queued)?;
+            let Announcements { recipients, .. } = client.parse(&queued).await?;
             (format!("The mail is queued. Recipients: {recipients}."), queued)
         }
         AccessCommand::Replay { stream, recording: None, .. } => {
@@ -93,31 +92,26 @@ async fn publish(
         Some(trim) => trim,
         // Changing only who may play a replay must not publish what was trimmed off.
         None if published_for.is_some() => {
-            let stored = client.get(&path(stream, &format!("/recordings/{recording}"))).await?;
-            let stored = View::<Recording>::new(&stored);
-            let mut trim = typed::<Option<Trim>>(field!(stored.trim).json())?.unwrap_or_default();
-            if through.is_some() || field!(stored.part_of).is_present() {
-                let parts = client.get(&path(stream, &format!("/recordings/{recording}/parts"))).await?;
-                let parts = View::<Page<Recording>>::new(&parts);
-                let last = field!(parts.items).items().rfind(|part| match through.as_deref() {
-                    Some(id) => field!(part.id).as_str() == Some(id),
-                    None => field!(part.part_of).as_str() == field!(stored.part_of).as_str(),
+            let stored: Recording = client.read(&path(stream, &format!("/recordings/{recording}"))).await?;
+            let mut trim = stored.trim.unwrap_or_default();
+            if through.is_some() || stored.part_of.is_some() {
+                let parts: Page<Recording> =
+                    client.read(&path(stream, &format!("/recordings/{recording}/parts"))).await?;
+                let last = parts.items.iter().rfind(|part| match &through {
+                    Some(id) => part.id.to_string() == *id,
+                    None => part.part_of == stored.part_of,
                 });
-                trim.to_ms = last.and_then(|last| field!(last.trim?.to_ms?).get());
-                through = last.map(|last| field!(last.id).text()).or(through);
+                trim.to_ms = last.and_then(|last| last.trim?.to_ms);
+                through = last.map(|last| last.id.to_string()).or(through);
             }
             trim
         }
         None => Trim::default(),
     };
-    let mut body = json!({ "recording": recording, "from_ms": trim.from_ms, "to_ms": trim.to_ms });
-    // An older control-api rejects fields that it does not know, even null ones.
-    if let Some(published_for) = published_for {
-        body["published_for"] = published_for.into();
-    }
-    if let Some(last) = through {
-        body["last_recording"] = last.into();
-    }
+    let body = json!({
+        "recording": recording, "last_recording": through, "from_ms": trim.from_ms, "to_ms": trim.to_ms,
+        "published_for": published_for,
+    });
     let published = client.put(&path(stream, "/replay"), &body).await.map_err(with_trim_flags)?;
     let position = |ms: u64| format!("{} s", Duration::from_millis(ms).as_secs_f64());
     let end = trim.to_ms.map_or_else(|| "the end".to_owned(), position);
@@ -157,14 +151,12 @@ async fn managers(
     if let Some(email) = add {
         client.post(&path, &json!({ "email": email })).await?;
     }
-    let (mut managers, _) = client.all(&path, proto::api::LIMIT_MAX as usize).await?;
-    let mut people = managers.iter().map(typed).collect::<Result<Vec<Person>, _>>()?;
+    let mut people = client.list::<Person>(&path, proto::api::LIMIT_MAX as usize).await?.items;
     if let Some(email) = remove {
         let found =
             people.iter().position(|person| optional_cell(person.email.as_deref()).eq_ignore_ascii_case(&email));
         let index = found.with_context(|| format!("{email} is not a manager of {stream}"))?;
         let removed = people.remove(index);
-        managers.remove(index);
         client.delete(&format!("{path}/{}", removed.id)).await?;
     }
     let mut table = Table::new(&["email", "name", "id", "state"]);
@@ -177,7 +169,7 @@ async fn managers(
             state.to_owned(),
         ]);
     }
-    Ok(CommandOutput::lines(table.lines(), Value::Array(managers)))
+    Ok(CommandOutput::lines(table.lines(), json!(people)))
 }
 
 async fn audience(client: &mut ApiClient, id: &str, args: AudienceArgs) -> Result<CommandOutput> {
@@ -188,17 +180,17 @@ async fn audience(client: &mut ApiClient, id: &str, args: AudienceArgs) -> Resul
     } else {
         client.get(&path(id, "")).await?
     };
-    let stream = View::<Stream>::new(&stream);
-    let audience = field!(stream.audience?);
+    let stream: Stream = client.parse(&stream).await?;
+    let audience = stream.audience.as_ref();
     let lines = vec![
-        format!("signed_in   {}", field!(audience.signed_in).text()),
-        format!("groups      {}", field!(audience.groups).text()),
-        format!("users       {}", field!(audience.users).text()),
+        format!("signed_in   {}", text(&audience.map(|audience| audience.signed_in))),
+        format!("groups      {}", text(&audience.map(|audience| &audience.groups))),
+        format!("users       {}", text(&audience.map(|audience| &audience.users))),
     ];
-    let shown = CommandOutput::lines(lines, audience.json().clone());
-    Ok(if !field!(stream.visibility).is(Visibility::Private) {
+    let shown = CommandOutput::lines(lines, json!(audience));
+    Ok(if stream.visibility != Visibility::Private {
         shown.with_note("The stream is not private, so anyone can watch it.")
-    } else if signed_in && typed::<Registration>(&client.get("/v1/auth/register").await?)?.open {
+    } else if signed_in && client.read::<Registration>("/v1/auth/register").await?.open {
         shown.with_note("Accounts that register themselves cannot watch. Invite people with `keystone users add`.")
     } else {
         shown
@@ -208,7 +200,7 @@ async fn audience(client: &mut ApiClient, id: &str, args: AudienceArgs) -> Resul
 /// `keystone users watch-only`.
 pub(crate) async fn watch_only(client: &mut ApiClient, email: &str, is_on: bool) -> Result<CommandOutput> {
     let user = users::update(client, email, &json!({ "watch_only": is_on })).await?;
-    let right = if typed::<User>(&user)?.watch_only { "can only watch" } else { "can run streams" };
+    let right = if client.parse::<User>(&user).await?.watch_only { "can only watch" } else { "can run streams" };
     Ok(CommandOutput::line(format!("{email} {right}."), user))
 }
 

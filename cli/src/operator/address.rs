@@ -1,10 +1,6 @@
 //! Finds the API from an address as people type it, and cleans up pasted tokens.
 
-use super::{
-    client::{ClientError, explain},
-    view::{View, field},
-};
-use proto::api::Site;
+use super::client::{ClientError, explain};
 use reqwest::Method;
 use supervisor::api::{Api, ApiError};
 use url::{Host, Url};
@@ -12,16 +8,13 @@ use url::{Host, Url};
 /// Leading path segments that are tried as the cluster's prefix.
 const PREFIX_SEGMENTS_MAX: usize = 3;
 
-fn has_name(site: View<'_, Site>) -> bool {
-    field!(site.name).get().is_some()
-}
-
 /// Returns the base of the API, before `/v1`. `address` may be that base, the cluster's origin, or any page of the web UI. Sends no credentials.
 pub(crate) async fn find_api(address: &str) -> Result<String, ClientError> {
     let mut server_error = None;
     for base in candidates(address)? {
         match Api::new(&base).value(Method::GET, "/v1/site", None).await {
-            Ok(site) if has_name(View::new(&site)) => return Ok(base),
+            // Any version counts, so that the next request can name it.
+            Ok(site) if site["name"].is_string() => return Ok(base),
             Err(error @ ApiError::Transport { .. }) => {
                 let explained = explain(&base, error);
                 let is_assumed = base.starts_with("https") && !address.contains("://");

@@ -5,11 +5,12 @@ use super::{
     address::{bare_token, find_api},
     login::profile_file,
     profile::{ApiOrClient, Profile, TokenStatus},
-    view::{View, field},
+    version,
 };
 use crate::cli::ApiArgs;
 use proto::api::Page;
 use reqwest::{Method, StatusCode};
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use supervisor::{
@@ -86,6 +87,12 @@ pub enum ClientError {
     },
     #[error("the download of {url} ended early ({why}), and nothing was saved: run the command again")]
     CutShort { url: String, why: String },
+    /// A response cannot be read, and the server runs another minor version.
+    #[error(
+        "the cluster runs Keystone {server}, and this command is version {}: use a `keystone` of the cluster's minor version",
+        version::OWN
+    )]
+    OtherVersion { server: String },
     /// The response does not match control-api's format.
     #[error("{0}")]
     UnexpectedResponse(String),
@@ -117,6 +124,16 @@ enum Renewal {
     Profile(Profile),
 }
 
+/// The items of all pages of a list.
+#[derive(Debug)]
+pub(crate) struct List<T> {
+    pub(crate) items: Vec<T>,
+    /// The same items as they were sent, for `--json`.
+    pub(crate) json: Value,
+    /// There were more than the limit.
+    pub(crate) is_truncated: bool,
+}
+
 /// An authenticated client of control-api.
 #[derive(Debug)]
 pub(crate) struct ApiClient {
@@ -139,12 +156,12 @@ impl ApiClient {
             }
             (None, Some(_)) => return Err(ClientError::NoAddress),
             (base, None) => match sign_in_of(args, config)? {
+                Renewal::Admin(Admin { token: None, .. }) => return Err(ClientError::NotStarted { folder }),
                 Renewal::Admin(admin) => match base {
                     Some(base) => {
                         let api = find_api(base).await?;
                         (api.clone(), Renewal::Admin(Admin { api, ..admin }))
                     }
-                    None if admin.api == Admin::before_start("").api => return Err(ClientError::NotStarted { folder }),
                     None => (admin.api.clone(), Renewal::Admin(admin)),
                 },
                 Renewal::Profile(profile) => (profile.api.clone(), Renewal::Profile(profile)),
@@ -193,24 +210,34 @@ impl ApiClient {
         self.ask(Method::DELETE, path, None).await.map(|_| ())
     }
 
-    /// All items of a list, page by page, and whether there were more than `limit`.
-    pub(crate) async fn all(&mut self, path: &str, limit: usize) -> Result<(Vec<Value>, bool), ClientError> {
-        let mut items = Vec::new();
-        let mut cursor = None::<String>;
-        loop {
-            let page = match &cursor {
-                None => self.get(path).await?,
-                Some(cursor) => self.get(&format!("{path}{}cursor={cursor}", query_separator(path))).await?,
-            };
-            let page = View::<Page<Value>>::new(&page);
-            items.extend(field!(page.items).items().map(|item| item.json().clone()));
-            cursor = field!(page.next_cursor?).get();
-            if items.len() > limit || cursor.is_none() {
-                let more = items.len() > limit;
-                items.truncate(limit);
-                return Ok((items, more));
-            }
+    /// Gets a resource that `--json` does not print.
+    pub(crate) async fn read<T: DeserializeOwned>(&mut self, path: &str) -> Result<T, ClientError> {
+        let response = self.get(path).await?;
+        self.parse(&response).await
+    }
+
+    /// Converts a response to its `proto` type. Only a failure makes a request, for the server's version.
+    pub(crate) async fn parse<T: DeserializeOwned>(&self, response: &Value) -> Result<T, ClientError> {
+        match T::deserialize(response) {
+            Ok(parsed) => Ok(parsed),
+            Err(error) => Err(version::explain_unreadable(&self.api, error.to_string()).await),
         }
+    }
+
+    /// Gets up to `limit` items of a list, page by page.
+    pub(crate) async fn list<T: DeserializeOwned>(&mut self, path: &str, limit: usize) -> Result<List<T>, ClientError> {
+        let mut page: Page<Value> = self.read(path).await?;
+        let mut items = page.items;
+        while items.len() <= limit
+            && let Some(cursor) = page.next_cursor
+        {
+            page = self.read(&format!("{path}{}cursor={cursor}", query_separator(path))).await?;
+            items.extend(page.items);
+        }
+        let is_truncated = items.len() > limit;
+        items.truncate(limit);
+        let json = Value::Array(items);
+        Ok(List { items: self.parse(&json).await?, json, is_truncated })
     }
 
     async fn ask(&mut self, method: Method, path: &str, body: Option<&Value>) -> Result<Value, ClientError> {
@@ -248,6 +275,9 @@ impl ApiClient {
                 Ok(api) => self.api = api,
                 Err(ApiOrClient::Api(ApiError::Status { status: StatusCode::UNAUTHORIZED, .. })) => {
                     return Err(ClientError::SignedOut { base });
+                }
+                Err(ApiOrClient::Api(ApiError::Body { why, .. })) => {
+                    return Err(version::explain_unreadable(&self.api, why).await);
                 }
                 Err(ApiOrClient::Api(error)) => return Err(explain(&self.base, error)),
                 Err(ApiOrClient::Client(error)) => return Err(error),

@@ -15,7 +15,6 @@ use crate::cli::Drill;
 use anyhow::Context as _;
 use metrics::Metrics;
 use report::Report;
-use reqwest::StatusCode;
 use round::{Round, TestStream};
 use serde_json::json;
 use std::{process::ExitCode, time::Duration};
@@ -101,12 +100,8 @@ impl Runner {
 
 /// The server also deletes the streams that earlier drills left behind.
 async fn create(client: &mut ApiClient) -> anyhow::Result<TestStream> {
-    match client.post("/v1/drills", &json!({})).await {
-        Err(ClientError::Refused { status: StatusCode::NOT_FOUND, .. }) => {
-            anyhow::bail!("a drill needs a cluster of version 0.4 or later")
-        }
-        response => Ok(TestStream::new(serde_json::from_value(response?)?)),
-    }
+    let created = client.post("/v1/drills", &json!({})).await?;
+    Ok(TestStream::new(client.parse(&created).await?))
 }
 
 async fn delete(client: &mut ApiClient, stream: &TestStream) -> anyhow::Result<()> {

@@ -6,10 +6,9 @@ use super::{
     read::span,
     shown::{CommandOutput, Progress},
     status::edge_table,
-    view::{View, field},
 };
 use proto::fleet::EdgeInfo;
-use serde_json::{Value, json};
+use serde_json::json;
 use std::time::Duration;
 use supervisor::say;
 
@@ -19,8 +18,8 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const LAST_REPORT_AGE_MS: u64 = 2_000;
 
 pub(crate) async fn list(client: &mut ApiClient) -> Result<CommandOutput, ClientError> {
-    let (edges, _) = client.all("/v1/edges", EDGES_MAX).await?;
-    Ok(CommandOutput::lines(edge_table(&edges, kit::clock::unix_ms()).lines(), Value::Array(edges)))
+    let edges = client.list("/v1/edges", EDGES_MAX).await?;
+    Ok(CommandOutput::lines(edge_table(&edges.items, kit::clock::unix_ms()).lines(), edges.json))
 }
 
 pub(crate) async fn drain(
@@ -46,13 +45,9 @@ async fn wait_for_exit(client: &mut ApiClient, edge: &str, progress: Progress) -
     let mut shown = None;
     let mut stranded = 0;
     loop {
-        let (edges, _) = client.all("/v1/edges", EDGES_MAX).await?;
-        let listed = View::<EdgeInfo>::each(&edges).find(|info| field!(info.id).as_str() == Some(edge));
-        let Some(info) = listed else { return Ok(stranded) };
-        let waiting = field!(info.segments_waiting).get().unwrap_or(0);
-        if let Some(sessions) = field!(info.sessions).get()
-            && let Some(deadline_ms) = field!(info.drain_deadline_ms?).get()
-        {
+        let edges = client.list::<EdgeInfo>("/v1/edges", EDGES_MAX).await?;
+        let Some(info) = edges.items.iter().find(|info| info.id.as_str() == edge) else { return Ok(stranded) };
+        if let EdgeInfo { sessions, segments_waiting: waiting, drain_deadline_ms: Some(deadline_ms), .. } = *info {
             let left_ms = deadline_ms.saturating_sub(kit::clock::unix_ms());
             stranded = if left_ms <= LAST_REPORT_AGE_MS { waiting } else { 0 };
             if progress == Progress::Shown
@@ -80,13 +75,14 @@ fn exited(edge: &str, stranded: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::operator::samples;
 
     #[test]
     fn waiting_segments_are_shown() {
         assert_eq!(progress_line(2, 0, 5_000), "sessions left: 2; deadline in 5 s");
         assert_eq!(progress_line(0, 9, 5_000), "sessions left: 0; segments waiting: 9; deadline in 5 s");
         assert!(exited("e1", 9).contains("Keep its spool"));
-        let lines = edge_table(&[json!({ "id": "e1", "segments_waiting": 917 })], 0).lines();
+        let lines = edge_table(&[samples::edge(json!({ "segments_waiting": 917 }))], 0).lines();
         assert!(
             lines[0]
                 .find("segments waiting")

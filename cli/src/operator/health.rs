@@ -2,109 +2,101 @@
 
 use super::{
     client::{ApiClient, ClientError},
-    view::{View, field},
+    read::{rfc3339, text},
 };
 use proto::api::{
-    AudioTrack, EncoderRole, HealthStatus, Reconnecting, SrtConnection, Stream, StreamHealth, Transcoding, VideoTrack,
+    AudioTrack, EncoderRole, HealthStatus, HealthWarning, Reconnecting, SrtConnection, Stream, StreamHealth,
+    Transcoding, VideoTrack,
 };
-use serde_json::Value;
-
-/// The member that [`fetch`] adds to the response.
-const RECONNECTING: &str = "reconnecting";
+use serde_json::{Value, json};
 
 /// The response of `GET /v1/streams/{id}/health`, plus the stream's `reconnecting` field while its broadcast waits for an encoder.
-pub(crate) async fn fetch(client: &mut ApiClient, stream: &str) -> Result<Value, ClientError> {
-    let mut report = client.get(&format!("/v1/streams/{stream}/health")).await?;
-    let health = View::<StreamHealth>::new(&report);
-    if field!(health.status).is(HealthStatus::Offline) {
-        let settings = client.get(&format!("/v1/streams/{stream}")).await?;
-        let settings = View::<Stream>::new(&settings);
-        if let Some(window) = field!(settings.reconnecting).present() {
-            report[RECONNECTING] = window.json().clone();
-        }
-    }
-    Ok(report)
+#[derive(Debug)]
+pub(crate) struct Report {
+    pub(super) health: StreamHealth,
+    pub(super) reconnecting: Option<Reconnecting>,
+    /// Both in one object, for `--json`.
+    pub(super) json: Value,
 }
 
-/// Formats the result of [`fetch`].
-pub(crate) fn lines(stream: &str, report: &Value) -> Vec<String> {
-    let health = View::<StreamHealth>::new(report);
-    let mut lines = match status(report).as_str() {
-        "offline" => vec![format!("{stream}: offline")],
-        "pending" => vec![format!("{stream}: pending (live, but not analyzed yet)")],
-        "reconnecting" => {
-            let window = View::<Reconnecting>::new(&report[RECONNECTING]);
-            let until = field!(window.until).text();
-            vec![format!("{stream}: reconnecting (the broadcast waits for an encoder until {until})")]
-        }
-        status => vec![
-            format!("{stream}: {status}"),
-            String::new(),
-            format!("video   {}", video(field!(health.video?))),
-            format!("audio   {}", audio(field!(health.audio?))),
-            format!("stalls  {}", field!(health.stalls).text()),
-        ],
+pub(crate) async fn fetch(client: &mut ApiClient, stream: &str) -> Result<Report, ClientError> {
+    let mut json = client.get(&format!("/v1/streams/{stream}/health")).await?;
+    let health: StreamHealth = client.parse(&json).await?;
+    let reconnecting = if health.status == HealthStatus::Offline {
+        client.read::<Stream>(&format!("/v1/streams/{stream}")).await?.reconnecting
+    } else {
+        None
     };
-    lines.extend(field!(health.transcoding?).present().into_iter().flat_map(transcoding));
-    lines.extend(field!(health.srt?).present().into_iter().flat_map(srt));
-    lines.extend(field!(health.active_encoder).as_str().map(|encoder| format!("encoder {encoder}")));
-    if let Some(standby) = field!(health.standby?).present() {
-        let encoder = field!(standby.encoder).text();
-        let state = field!(standby.state).text();
-        let protocol = field!(standby.protocol).text();
-        let session = field!(standby.session).text();
-        let twin = if field!(standby.twin).is(true) { ", twin" } else { "" };
-        lines.push(format!("standby {encoder}, {state}, {protocol}, session {session}{twin}"));
+    if let Some(window) = reconnecting {
+        json["reconnecting"] = json!(window);
     }
-    for warning in field!(health.warnings).items() {
-        let severity = field!(warning.severity).text();
-        let code = field!(warning.code).text();
-        let message = field!(warning.message).text();
-        let remedy = field!(warning.remedy).text();
-        lines.extend([String::new(), format!("{severity} {code}: {message}"), format!("  -> {remedy}")]);
-    }
-    lines
+    Ok(Report { health, reconnecting, json })
 }
 
-/// The status, warning codes and backup state, for a table cell.
-pub(crate) fn summary(report: &Value) -> String {
-    let health = View::<StreamHealth>::new(report);
-    let status = status(report);
-    let mut notes: Vec<_> = field!(health.warnings).items().map(|warning| field!(warning.code).text()).collect();
-    if field!(health.active_encoder?).is(EncoderRole::Backup) {
-        notes.push("on backup".to_owned());
+impl Report {
+    pub(crate) fn lines(&self, stream: &str) -> Vec<String> {
+        let health = &self.health;
+        let mut lines = match (self.reconnecting, health.status) {
+            (Some(window), _) => {
+                let until = rfc3339(window.until);
+                vec![format!("{stream}: reconnecting (the broadcast waits for an encoder until {until})")]
+            }
+            (None, HealthStatus::Offline) => vec![format!("{stream}: offline")],
+            (None, HealthStatus::Pending) => vec![format!("{stream}: pending (live, but not analyzed yet)")],
+            (None, status) => vec![
+                format!("{stream}: {}", text(&status)),
+                String::new(),
+                format!("video   {}", health.video.as_ref().map_or_else(|| "none".to_owned(), video)),
+                format!("audio   {}", health.audio.as_ref().map_or_else(|| "none".to_owned(), audio)),
+                format!("stalls  {}", health.stalls),
+            ],
+        };
+        lines.extend(health.transcoding.iter().flat_map(transcoding));
+        lines.extend(health.srt.iter().flat_map(srt));
+        lines.extend(health.active_encoder.map(|encoder| format!("encoder {}", text(&encoder))));
+        if let Some(standby) = health.standby {
+            let encoder = text(&standby.encoder);
+            let state = text(&standby.state);
+            let protocol = text(&standby.protocol);
+            let twin = if standby.twin { ", twin" } else { "" };
+            lines.push(format!("standby {encoder}, {state}, {protocol}, session {}{twin}", standby.session));
+        }
+        for HealthWarning { code, severity, message, remedy } in &health.warnings {
+            lines.extend([String::new(), format!("{} {code}: {message}", text(severity)), format!("  -> {remedy}")]);
+        }
+        lines
     }
-    notes.extend(field!(health.standby?.state).as_str().map(|state| format!("standby {state}")));
-    if notes.is_empty() { status } else { format!("{status} ({})", notes.join(", ")) }
-}
 
-fn status(report: &Value) -> String {
-    let health = View::<StreamHealth>::new(report);
-    if report[RECONNECTING].is_object() { "reconnecting".to_owned() } else { field!(health.status).text() }
-}
+    /// The status, warning codes and backup state, for a table cell.
+    pub(crate) fn summary(&self) -> String {
+        let health = &self.health;
+        let status = if self.reconnecting.is_some() { "reconnecting".to_owned() } else { text(&health.status) };
+        let mut notes: Vec<_> = health.warnings.iter().map(|warning| warning.code.clone()).collect();
+        if health.active_encoder == Some(EncoderRole::Backup) {
+            notes.push("on backup".to_owned());
+        }
+        notes.extend(health.standby.map(|standby| format!("standby {}", text(&standby.state))));
+        if notes.is_empty() { status } else { format!("{status} ({})", notes.join(", ")) }
+    }
 
-pub(crate) fn needs_attention(report: &Value) -> bool {
-    let health = View::<StreamHealth>::new(report);
-    field!(health.status).is(HealthStatus::Warning) || field!(health.status).is(HealthStatus::Error)
+    pub(crate) fn needs_attention(&self) -> bool {
+        matches!(self.health.status, HealthStatus::Warning | HealthStatus::Error)
+    }
 }
 
 /// What is converted, and the renditions that are being made.
-fn transcoding(state: View<'_, Transcoding>) -> Vec<String> {
-    let copy = if field!(state.active).is(false) {
-        "video for WebRTC viewers (on demand, not running)"
-    } else {
-        "video for WebRTC viewers"
-    };
-    let conversions =
-        [(field!(state.video), "video to H.264"), (field!(state.audio), "audio to AAC"), (field!(state.webrtc), copy)];
-    let converted = conversions.into_iter().filter(|(flag, _)| flag.is(true)).map(|(_, what)| what.to_owned());
-    let renditions = field!(state.ladder).items().map(|rendition| {
-        let name = field!(rendition.name).text();
-        let width = field!(rendition.width).text();
-        let height = field!(rendition.height).text();
+fn transcoding(state: &Transcoding) -> Vec<String> {
+    let copy =
+        if state.active { "video for WebRTC viewers" } else { "video for WebRTC viewers (on demand, not running)" };
+    let conversions = [(state.video, "video to H.264"), (state.audio, "audio to AAC"), (state.webrtc, copy)];
+    let converted = conversions.into_iter().filter(|(is_on, _)| *is_on).map(|(_, what)| what.to_owned());
+    let renditions = state.ladder.iter().map(|rendition| {
+        let name = text(&rendition.name);
+        let width = rendition.width;
+        let height = rendition.height;
         format!("{name} ({width}x{height})")
     });
-    let problem = field!(state.problem).as_str().map(|problem| format!("transcoding is unavailable: {problem}"));
+    let problem = state.problem.map(|problem| format!("transcoding is unavailable: {}", text(&problem)));
     let rows: [(&str, Vec<String>); 3] = [
         ("convert", converted.collect()),
         ("ladder", renditions.collect()),
@@ -115,47 +107,46 @@ fn transcoding(state: View<'_, Transcoding>) -> Vec<String> {
 }
 
 /// The link of an SRT publisher, and its packet counts since it connected.
-fn srt(link: View<'_, SrtConnection>) -> [String; 2] {
-    let latency = field!(link.latency_ms).text();
-    let received = field!(link.packets_received).text();
-    let lost = field!(link.packets_lost).text();
-    let retransmitted = field!(link.packets_retransmitted).text();
-    let dropped = field!(link.packets_dropped).text();
-    let rtt = field!(link.rtt_ms).get().unwrap_or_default();
-    let encryption = if field!(link.encrypted).is(true) { "encrypted" } else { "not encrypted" };
+fn srt(link: &SrtConnection) -> [String; 2] {
+    let latency = link.latency_ms;
+    let received = link.packets_received;
+    let lost = link.packets_lost;
+    let retransmitted = link.packets_retransmitted;
+    let dropped = link.packets_dropped;
+    let rtt = link.rtt_ms;
+    let encryption = if link.encrypted { "encrypted" } else { "not encrypted" };
     [
         format!("srt     round trip {rtt:.1} ms, latency {latency} ms, {encryption}"),
         format!("packets {received} received, {lost} lost, {retransmitted} retransmitted, {dropped} dropped"),
     ]
 }
 
-fn video(track: View<'_, VideoTrack>) -> String {
+fn video(track: &VideoTrack) -> String {
     let properties = [
-        field!(track.width?).get().zip(field!(track.height?).get()).map(|(width, height)| format!("{width}x{height}")),
-        field!(track.frame_rate?).get().map(|rate| format!("{} fps", (rate * 100.0).round() / 100.0)),
-        field!(track.keyframe_interval_ms?).get().map(|ms| format!("keyframe every {:.1} s", ms as f64 / 1_000.0)),
-        field!(track.b_frames).is(true).then(|| "B-frames".to_owned()),
-        field!(track.kbps).get().map(|kbps| format!("{kbps} kbit/s")),
+        track.width.zip(track.height).map(|(width, height)| format!("{width}x{height}")),
+        track.frame_rate.map(|rate| format!("{} fps", (rate * 100.0).round() / 100.0)),
+        track.keyframe_interval_ms.map(|ms| format!("keyframe every {:.1} s", ms as f64 / 1_000.0)),
+        track.b_frames.then(|| "B-frames".to_owned()),
+        Some(format!("{} kbit/s", track.kbps)),
     ];
-    describe_track(field!(track.codec).as_str(), field!(track.profile).as_str(), &properties)
+    describe_track(&track.codec, track.profile.as_deref(), &properties)
 }
 
-fn audio(track: View<'_, AudioTrack>) -> String {
+fn audio(track: &AudioTrack) -> String {
     let properties = [
-        field!(track.sample_rate?).get().map(|rate| format!("{rate} Hz")),
-        field!(track.channels?).get().map(|channels| match channels {
+        track.sample_rate.map(|rate| format!("{rate} Hz")),
+        track.channels.map(|channels| match channels {
             1 => "mono".to_owned(),
             2 => "stereo".to_owned(),
             _ => format!("{channels} channels"),
         }),
-        field!(track.kbps).get().map(|kbps| format!("{kbps} kbit/s")),
+        Some(format!("{} kbit/s", track.kbps)),
     ];
-    describe_track(field!(track.codec).as_str(), field!(track.profile).as_str(), &properties)
+    describe_track(&track.codec, track.profile.as_deref(), &properties)
 }
 
 /// Lists the codec and the properties that were measured.
-fn describe_track(codec: Option<&str>, profile: Option<&str>, properties: &[Option<String>]) -> String {
-    let Some(codec) = codec else { return "none".to_owned() };
+fn describe_track(codec: &str, profile: Option<&str>, properties: &[Option<String>]) -> String {
     let mut parts = vec![profile.map_or_else(|| codec.to_owned(), |profile| format!("{codec} {profile}"))];
     parts.extend(properties.iter().flatten().cloned());
     parts.join(", ")
@@ -164,7 +155,15 @@ fn describe_track(codec: Option<&str>, profile: Option<&str>, properties: &[Opti
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::json;
+    use crate::operator::samples;
+
+    fn report(changes: Value) -> Report {
+        Report { health: samples::health(changes), reconnecting: None, json: Value::Null }
+    }
+
+    fn lines(changes: Value) -> Vec<String> {
+        report(changes).lines("cam1")
+    }
 
     #[test]
     fn shows_tracks_warnings_and_remedies() {
@@ -181,31 +180,34 @@ stalls  0
 
 warning b_frames: The video has B-frames.
   -> Set bf=0.";
-        assert_eq!(lines("cam1", &health).join("\n"), expected);
-        assert_eq!(summary(&health), "warning (b_frames)");
+        assert_eq!(lines(health.clone()).join("\n"), expected);
+        assert_eq!(report(health).summary(), "warning (b_frames)");
     }
 
     #[test]
     fn shows_the_active_and_the_standby_encoder() {
         let health = json!({ "status": "good", "active_encoder": "backup",
-            "standby": { "encoder": "primary", "state": "silent", "protocol": "rtmp", "session": "s1" } });
-        assert_eq!(lines("cam1", &health)[5..], ["encoder backup", "standby primary, silent, rtmp, session s1"]);
-        assert_eq!(summary(&health), "good (on backup, standby silent)");
+            "standby": { "encoder": "primary", "state": "silent", "protocol": "rtmp", "session": samples::id(1),
+                "since": "1970-01-01T00:00:00Z" } });
+        let standby = format!("standby primary, silent, rtmp, session {}", samples::id(1));
+        assert_eq!(lines(health.clone())[5..], ["encoder backup", standby.as_str()]);
+        assert_eq!(report(health).summary(), "good (on backup, standby silent)");
     }
 
     #[test]
     fn shows_what_is_transcoded() {
-        let health = json!({ "status": "warning", "transcoding": { "video": false, "audio": true, "webrtc": true,
+        let health = json!({ "status": "warning", "transcoding": { "video": false, "audio": true, "webrtc": true, "active": true,
             "ladder": [{ "name": "480p", "width": 854, "height": 480 }], "problem": "too_slow" } });
         let expected = [
             "convert audio to AAC, video for WebRTC viewers",
             "ladder  480p (854x480)",
             "problem transcoding is unavailable: too_slow",
         ];
-        assert_eq!(lines("cam1", &health)[5..], expected);
-        let unwatched = json!({ "status": "good", "transcoding": { "webrtc": true, "active": false } });
-        assert_eq!(lines("cam1", &unwatched)[5..], ["convert video for WebRTC viewers (on demand, not running)"]);
-        assert_eq!(lines("cam1", &json!({ "status": "good", "transcoding": { "ladder": [] } })).len(), 5);
+        assert_eq!(lines(health)[5..], expected);
+        let unwatched =
+            json!({ "status": "good", "transcoding": Transcoding { webrtc: true, ..Transcoding::default() } });
+        assert_eq!(lines(unwatched)[5..], ["convert video for WebRTC viewers (on demand, not running)"]);
+        assert_eq!(lines(json!({ "status": "good", "transcoding": Transcoding::default() })).len(), 5);
     }
 
     #[test]
@@ -216,14 +218,14 @@ warning b_frames: The video has B-frames.
             "srt     round trip 40.3 ms, latency 120 ms, encrypted",
             "packets 9000 received, 12 lost, 11 retransmitted, 1 dropped",
         ];
-        assert_eq!(lines("cam1", &health)[5..], expected);
+        assert_eq!(lines(health)[5..], expected);
     }
 
     #[test]
     fn reports_a_missing_track_only_after_analysis() {
-        assert_eq!(lines("cam1", &json!({ "status": "offline" })), ["cam1: offline"]);
-        assert_eq!(lines("cam1", &json!({ "status": "pending" })).len(), 1);
-        let audio_only = lines("cam1", &json!({ "status": "good", "audio": { "codec": "opus" } }));
-        assert_eq!(audio_only[2..4], ["video   none", "audio   opus"]);
+        assert_eq!(lines(json!({ "status": "offline" })), ["cam1: offline"]);
+        assert_eq!(lines(json!({ "status": "pending" })).len(), 1);
+        let audio_only = lines(json!({ "status": "good", "audio": { "codec": "opus", "kbps": 96 } }));
+        assert_eq!(audio_only[2..4], ["video   none", "audio   opus, 96 kbit/s"]);
     }
 }

@@ -2,8 +2,8 @@
 
 use super::{
     client::{ApiClient, ClientError},
+    read::text,
     shown::CommandOutput,
-    view::{View, field},
 };
 use crate::cli::Ladder;
 use proto::api::{Rendition, Site, Stream};
@@ -23,18 +23,16 @@ pub(crate) async fn run(
         Some(Ladder::Default) => client.patch(&path, &json!({ "ladder": null })).await?,
         Some(Ladder::Own(names)) => client.patch(&path, &json!({ "ladder": names })).await?,
     };
-    let settings = View::<Stream>::new(&settings);
-    if let Some(own) = field!(settings.ladder?).present() {
-        return Ok(CommandOutput::line(line(stream, own, ""), json!({ "ladder": own.json(), "default": false })));
+    let settings: Stream = client.parse(&settings).await?;
+    if let Some(own) = settings.ladder {
+        return Ok(CommandOutput::line(line(stream, &own, ""), json!({ "ladder": own, "default": false })));
     }
-    let site = client.get("/v1/site").await?;
-    let site = View::<Site>::new(&site);
-    let ladder = field!(site.default_ladder);
-    Ok(CommandOutput::line(line(stream, ladder, DEFAULT_MARK), json!({ "ladder": ladder.json(), "default": true })))
+    let ladder = client.read::<Site>("/v1/site").await?.default_ladder;
+    Ok(CommandOutput::line(line(stream, &ladder, DEFAULT_MARK), json!({ "ladder": ladder, "default": true })))
 }
 
-fn line(stream: &str, ladder: View<'_, Vec<Rendition>>, mark: &str) -> String {
-    let names = if ladder.is_empty() { "none".to_owned() } else { ladder.text() };
+fn line(stream: &str, ladder: &[Rendition], mark: &str) -> String {
+    let names = if ladder.is_empty() { "none".to_owned() } else { text(&ladder) };
     format!("{stream}: {names}{mark}")
 }
 
@@ -44,7 +42,8 @@ mod tests {
 
     #[test]
     fn shows_where_the_ladder_comes_from() {
-        assert_eq!(line("cam1", View::new(&json!(["720p", "240p"])), DEFAULT_MARK), "cam1: 720p, 240p (default)");
-        assert_eq!(line("cam1", View::new(&json!([])), ""), "cam1: none");
+        let ladder: Vec<Rendition> = serde_json::from_value(json!(["720p", "240p"])).unwrap();
+        assert_eq!(line("cam1", &ladder, DEFAULT_MARK), "cam1: 720p, 240p (default)");
+        assert_eq!(line("cam1", &[], ""), "cam1: none");
     }
 }

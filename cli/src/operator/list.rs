@@ -1,6 +1,5 @@
 //! Reads the file for `keystone users import` and `keystone streams import`, and reports its invalid rows.
 
-use super::view::View;
 use anyhow::Context as _;
 use std::{io::Read as _, path::Path};
 
@@ -21,9 +20,8 @@ pub(super) fn read_list(file: &Path) -> anyhow::Result<Vec<u8>> {
 }
 
 /// Fails with every invalid row of a dry run. `rows` has the line and the error of each row.
-pub(super) fn check_rows<'a>(rows: impl Iterator<Item = (View<'a, u64>, View<'a, String>)>) -> anyhow::Result<()> {
-    let errors: String =
-        rows.filter_map(|(line, error)| Some(format!("\n  line {}: {}", line.text(), error.as_str()?))).collect();
+pub(super) fn check_rows(rows: impl Iterator<Item = (u64, Option<String>)>) -> anyhow::Result<()> {
+    let errors: String = rows.filter_map(|(line, error)| Some(format!("\n  line {line}: {}", error?))).collect();
     anyhow::ensure!(errors.is_empty(), "nothing was imported; correct these rows first:{errors}");
     Ok(())
 }

@@ -5,13 +5,18 @@ use super::{
     client::{ClientError, explain},
     profile::{DEFAULT, Profile, file},
     shown::CommandOutput,
+    version::explain_unreadable,
 };
 use crate::cli::{ApiArgs, Login};
 use proto::api::UserRole;
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 use serde_json::json;
 use std::{io::BufRead as _, path::PathBuf};
-use supervisor::{api::Api, config::Config, say};
+use supervisor::{
+    api::{Api, ApiError},
+    config::Config,
+    say,
+};
 
 /// The path of the selected profile.
 pub(crate) fn profile_file(args: &ApiArgs, config: &Config) -> Result<PathBuf, ClientError> {
@@ -36,7 +41,10 @@ pub(crate) async fn login(args: &Login, config: &Config) -> Result<CommandOutput
         }
         signed_in = api.login(&email, &password, Some(code)).await;
     }
-    let signed_in = signed_in.map_err(|error| explain(&base, error))?;
+    let signed_in = match signed_in {
+        Err(ApiError::Body { why, .. }) => return Err(explain_unreadable(&api, why).await),
+        result => result.map_err(|error| explain(&base, error))?,
+    };
     let is_admin = signed_in.user.role == UserRole::Admin;
     let name = file.file_stem().unwrap_or_default().to_owned();
     let profile = Profile::create(&base, signed_in, file)?;

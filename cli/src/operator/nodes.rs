@@ -2,13 +2,12 @@
 
 use super::{
     client::{ApiClient, ClientError},
-    read::{age, span},
+    read::{age, rfc3339, span, text},
     shown::{CommandOutput, Progress},
     table::Table,
-    view::{View, field},
 };
 use crate::cli::AddNode;
-use proto::api::{NewNode, Node, RotatedNodeSecret};
+use proto::api::{Drain, NewNode, Node, RotatedNodeSecret};
 use serde_json::{Map, Value, json};
 use std::{io::IsTerminal as _, time::Duration};
 use supervisor::say;
@@ -19,7 +18,7 @@ const NODES_MAX: usize = 10_000;
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The table of nodes, also for `keystone status`.
-pub(crate) fn node_table(nodes: &[Value], now_ms: u64) -> Table {
+pub(crate) fn node_table(nodes: &[Node], now_ms: u64) -> Table {
     let mut table = Table::new(&[
         "node",
         "state",
@@ -34,18 +33,19 @@ pub(crate) fn node_table(nodes: &[Value], now_ms: u64) -> Table {
         "address",
         "failed checks",
     ]);
-    for node in View::<Node>::each(nodes) {
+    for node in nodes {
+        let info = node.info.as_ref();
         table.row(vec![
-            field!(node.id).text(),
+            text(&node.id),
             state(node),
-            field!(node.streams).text(),
-            field!(node.sessions).text(),
-            field!(node.viewers).text(),
-            field!(node.weight).text(),
-            field!(node.zone).text(),
-            field!(node.region).text(),
-            field!(node.info?.version).text(),
-            age(field!(node.info?.seen_at_ms).get(), now_ms),
+            text(&node.streams),
+            text(&node.sessions),
+            text(&node.viewers),
+            text(&node.weight),
+            text(&node.zone),
+            text(&node.region),
+            text(&info.map(|info| &info.version)),
+            age(info.map(|info| info.seen_at_ms), now_ms),
             api_address(node),
             failed_checks(node),
         ]);
@@ -54,30 +54,31 @@ pub(crate) fn node_table(nodes: &[Value], now_ms: u64) -> Table {
 }
 
 /// A heartbeat may report the port alone, with the address in `ip`.
-fn api_address(node: View<'_, Node>) -> String {
-    let endpoint =
-        field!(node.at?.api).optional_text().unwrap_or_else(|| field!(node.info?.endpoints).entry("api").text());
-    match (field!(node.info?.ip).text().parse(), endpoint.parse()) {
-        (Ok(ip), Ok(port)) => std::net::SocketAddr::new(ip, port).to_string(),
+fn api_address(node: &Node) -> String {
+    let endpoint = node.at.as_ref().map_or_else(|| text(&reported_endpoint(node, "api")), |at| text(&at.api));
+    match (node.info.as_ref().map(|info| info.ip.parse()), endpoint.parse()) {
+        (Some(Ok(ip)), Ok(port)) => std::net::SocketAddr::new(ip, port).to_string(),
         _ => endpoint,
     }
 }
 
+/// What the node's heartbeat reports for `kind`, such as `rtmp`.
+fn reported_endpoint(node: &Node, kind: &str) -> Option<String> {
+    node.info.as_ref()?.endpoints.get(kind).map(text)
+}
+
 /// The checks that the node failed when it joined.
-fn failed_checks(node: View<'_, Node>) -> String {
-    let failed = field!(node.checks).items().filter(|check| field!(check.ok).is(false));
-    failed
-        .map(|check| format!("{}: {}", field!(check.check).text(), field!(check.why).text()))
-        .collect::<Vec<_>>()
-        .join("; ")
+fn failed_checks(node: &Node) -> String {
+    let failed = node.checks.iter().filter(|check| !check.ok);
+    failed.map(|check| format!("{}: {}", text(&check.check), text(&check.why))).collect::<Vec<_>>().join("; ")
 }
 
 /// The node's state, with a qualifier such as draining.
-fn state(node: View<'_, Node>) -> String {
-    let state = field!(node.state).text();
-    let beside = if field!(node.draining).is(true) || field!(node.drain).is_present() {
+fn state(node: &Node) -> String {
+    let state = text(&node.state);
+    let beside = if node.draining || node.drain.is_some() {
         ", draining"
-    } else if field!(node.cordoned).is(true) {
+    } else if node.cordoned {
         ", cordoned"
     } else {
         ""
@@ -86,20 +87,20 @@ fn state(node: View<'_, Node>) -> String {
 }
 
 pub(crate) async fn list(client: &mut ApiClient) -> Result<CommandOutput, ClientError> {
-    let (nodes, _) = client.all("/v1/nodes", NODES_MAX).await?;
-    Ok(CommandOutput::lines(node_table(&nodes, kit::clock::unix_ms()).lines(), Value::Array(nodes)))
+    let nodes = client.list("/v1/nodes", NODES_MAX).await?;
+    Ok(CommandOutput::lines(node_table(&nodes.items, kit::clock::unix_ms()).lines(), nodes.json))
 }
 
 pub(crate) async fn show(client: &mut ApiClient, node: &str) -> Result<CommandOutput, ClientError> {
     let answer = client.get(&format!("/v1/nodes/{node}")).await?;
-    let mut lines = details(View::new(&answer), kit::clock::unix_ms());
+    let mut lines = details(&client.parse(&answer).await?, kit::clock::unix_ms());
     if !std::io::stdout().is_terminal() {
         append_fields("", &answer, &mut lines);
     }
     Ok(CommandOutput::lines(lines, answer))
 }
 
-/// Adds a line for every field that has none yet, with keys such as `info.version`. Scripts written for 0.2 read them.
+/// Adds a line for every field that has none yet, with keys such as `info.version`.
 fn append_fields(key: &str, value: &Value, lines: &mut Vec<String>) {
     let nested = |name: &str| if key.is_empty() { name.to_owned() } else { format!("{key}.{name}") };
     match value {
@@ -110,47 +111,35 @@ fn append_fields(key: &str, value: &Value, lines: &mut Vec<String>) {
         }
         Value::Array(_) | Value::Bool(_) | Value::Number(_) | Value::String(_) => {
             if !lines.iter().any(|line| line.split(' ').next() == Some(key)) {
-                lines.push(format!("{key:<9}  {}", View::<Value>::new(value).text()));
+                lines.push(format!("{key:<9}  {}", text(value)));
             }
         }
     }
 }
 
 /// What an operator asks about a node. `--json` has every field.
-fn details(node: View<'_, Node>, now_ms: u64) -> Vec<String> {
-    let seen_at_ms = field!(node.info?.seen_at_ms).get();
-    let endpoints = field!(node.info?.endpoints);
-    let left = Remainder::of(node);
+fn details(node: &Node, now_ms: u64) -> Vec<String> {
+    let info = node.info.as_ref();
+    let at = node.at.as_ref();
     let facts = [
-        ("node", field!(node.id).optional_text()),
+        ("node", Some(text(&node.id))),
         ("state", Some(state(node))),
-        ("last seen", seen_at_ms.map(|at_ms| age(Some(at_ms), now_ms))),
-        ("version", field!(node.info?.version).optional_text()),
-        (
-            "load",
-            Some(format!(
-                "{}, {}",
-                count(left.streams, "stream"),
-                count(field!(node.viewers).get().unwrap_or(0), "viewer")
-            )),
-        ),
-        ("drain", field!(node.drain).is_present().then(|| left.line(now_ms))),
-        ("weight", field!(node.weight).optional_text()),
-        ("zone", field!(node.zone).optional_text()),
-        ("region", field!(node.region).optional_text()),
+        ("last seen", info.map(|info| age(Some(info.seen_at_ms), now_ms))),
+        ("version", info.map(|info| text(&info.version))),
+        ("load", Some(format!("{}, {}", count(node.streams, "stream"), count(node.viewers, "viewer")))),
+        ("drain", node.drain.is_some().then(|| Remainder::of(node).line(now_ms))),
+        ("weight", Some(text(&node.weight))),
+        ("zone", node.zone.as_ref().map(text)),
+        ("region", node.region.as_ref().map(text)),
         ("api", Some(api_address(node))),
-        ("rtmp", field!(node.at?.rtmp).optional_text().or_else(|| endpoints.entry("rtmp").optional_text())),
-        ("srt", field!(node.at?.srt).optional_text().or_else(|| endpoints.entry("srt").optional_text())),
+        ("rtmp", at.and_then(|at| at.rtmp.clone()).or_else(|| reported_endpoint(node, "rtmp"))),
+        ("srt", at.and_then(|at| at.srt.clone()).or_else(|| reported_endpoint(node, "srt"))),
     ];
-    let checks = field!(node.checks).items().map(|check| {
-        let result = if field!(check.ok).is(true) {
-            "passed".to_owned()
-        } else {
-            format!("FAILED: {}", field!(check.why).text())
-        };
-        ("check", Some(format!("{} {result}", field!(check.check).text())))
+    let checks = node.checks.iter().map(|check| {
+        let result = if check.ok { "passed".to_owned() } else { format!("FAILED: {}", text(&check.why)) };
+        ("check", Some(format!("{} {result}", text(&check.check))))
     });
-    let warnings = field!(node.warnings).items().map(|warning| ("warning", Some(warning.text())));
+    let warnings = node.warnings.iter().map(|warning| ("warning", Some(text(warning))));
     let rows = facts.into_iter().chain(checks).chain(warnings);
     rows.filter_map(|(label, value)| Some(format!("{label:<9}  {}", value?))).collect()
 }
@@ -161,9 +150,9 @@ fn count(number: u64, noun: &str) -> String {
 
 pub(crate) async fn add(client: &mut ApiClient, add: &AddNode) -> Result<CommandOutput, ClientError> {
     let created = client.post("/v1/nodes", &body_of(add)).await?;
-    let new = View::<NewNode>::new(&created);
-    let note = secret_note(&format!("Node {} is added.", add.node), &field!(new.srs_conf).text());
-    Ok(CommandOutput::line(field!(new.secret).text(), created).with_note(note))
+    let new: NewNode = client.parse(&created).await?;
+    let note = secret_note(&format!("Node {} is added.", add.node), &new.srs_conf);
+    Ok(CommandOutput::line(new.secret, created).with_note(note))
 }
 
 /// Standard output has only the secret, for scripts. The lines for `srs.conf` go to standard error.
@@ -222,11 +211,11 @@ pub(crate) async fn rotate(
 ) -> Result<CommandOutput, ClientError> {
     let body = overlap.map_or_else(|| json!({}), |overlap| json!({"overlap_seconds": overlap.as_secs()}));
     let created = client.post(&format!("/v1/nodes/{node}:rotate-secret"), &body).await?;
-    let rotated = View::<RotatedNodeSecret>::new(&created);
-    let until = field!(rotated.previous_valid_until).text();
+    let rotated: RotatedNodeSecret = client.parse(&created).await?;
+    let until = rfc3339(rotated.previous_valid_until);
     let what = format!("{node} has a new secret. The old one works until {until}.");
-    let note = secret_note(&what, &field!(rotated.srs_conf).text());
-    Ok(CommandOutput::line(field!(rotated.secret).text(), created).with_note(note))
+    let note = secret_note(&what, &rotated.srs_conf);
+    Ok(CommandOutput::line(rotated.secret, created).with_note(note))
 }
 
 /// How a node or an edge is drained.
@@ -263,7 +252,7 @@ async fn follow(client: &mut ApiClient, node: &str, progress: Progress) -> Resul
     let mut last = String::new();
     loop {
         let now = client.get(&format!("/v1/nodes/{node}")).await?;
-        let left = Remainder::of(View::new(&now));
+        let left = Remainder::of(&client.parse(&now).await?);
         let line = left.line(kit::clock::unix_ms());
         if line != last && progress == Progress::Shown {
             say::out(&line);
@@ -286,19 +275,19 @@ struct Remainder {
 }
 
 impl Remainder {
-    fn of(node: View<'_, Node>) -> Self {
-        let remaining = field!(node.drain?.remaining);
-        let mut by = Vec::new();
-        for (role, counts) in [("publish", field!(remaining.publish)), ("play", field!(remaining.play))] {
-            for (protocol, count) in counts.get().unwrap_or_default() {
-                by.push((format!("{role} {protocol}"), count));
+    fn of(node: &Node) -> Self {
+        let mut by_protocol = Vec::new();
+        if let Some(Drain { remaining, .. }) = &node.drain {
+            for (role, counts) in [("publish", &remaining.publish), ("play", &remaining.play)] {
+                let open = counts.iter().filter(|(_, count)| **count > 0);
+                by_protocol.extend(open.map(|(protocol, count)| (format!("{role} {protocol}"), *count)));
             }
         }
         Self {
-            streams: field!(node.streams).get().unwrap_or(0),
-            sessions: field!(node.sessions).get().unwrap_or(0),
-            by_protocol: by.into_iter().filter(|(_, count)| *count > 0).collect(),
-            deadline_ms: field!(node.drain?.deadline_ms).get(),
+            streams: node.streams,
+            sessions: node.sessions,
+            by_protocol,
+            deadline_ms: node.drain.as_ref().map(|drain| drain.deadline_ms),
         }
     }
 
@@ -323,15 +312,17 @@ impl Remainder {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::operator::samples;
 
     #[test]
     fn drain_progress_shows_the_remainder_and_the_deadline() {
-        let node = json!({"id": "n", "streams": 2, "sessions": 9, "drain": {"deadline_ms": 31_000, "remaining": {"publish": {"srt": 2}, "play": {"webrtc": 7, "hls": 0}}}});
-        let left = Remainder::of(View::new(&node));
+        let drain = json!({"since": "1970-01-01T00:00:00Z", "deadline": "1970-01-01T00:00:31Z", "deadline_ms": 31_000,
+            "remaining": {"publish": {"srt": 2}, "play": {"webrtc": 7, "hls": 0}}});
+        let left = Remainder::of(&samples::node(json!({"streams": 2, "sessions": 9, "drain": drain})));
         assert!(!left.is_empty());
         let line = left.line(1_000);
         assert_eq!(line, "2 streams, 9 sessions left (publish srt 2, play webrtc 7); the rest is disconnected in 30 s");
-        assert!(Remainder::of(View::new(&json!({"id": "n", "streams": 0, "sessions": 0}))).is_empty());
+        assert!(Remainder::of(&samples::node(json!({}))).is_empty());
     }
 
     #[test]
@@ -351,21 +342,22 @@ mod tests {
 
     #[test]
     fn a_state_is_shown_with_its_qualifier() {
-        assert_eq!(state(View::new(&json!({"state": "up"}))), "up");
+        assert_eq!(state(&samples::node(json!({}))), "up");
         let checks =
             json!({"checks": [{"check": "api", "ok": true}, {"check": "rtmp", "ok": false, "why": "refused"}]});
-        assert_eq!(failed_checks(View::new(&checks)), "rtmp: refused");
-        assert_eq!(state(View::new(&json!({"state": "up", "draining": true}))), "up, draining");
-        let node = json!({"id": "n", "state": "up", "streams": 1, "at": {"api": "n:1985"}, "checks": checks["checks"]});
+        assert_eq!(failed_checks(&samples::node(checks.clone())), "rtmp: refused");
+        assert_eq!(state(&samples::node(json!({"draining": true}))), "up, draining");
+        let node = samples::node(json!({"id": "n", "streams": 1, "at": {"api": "n:1985"}, "checks": checks["checks"]}));
         let expected = [
             "node n",
             "state up",
             "load 1 stream, 0 viewers",
+            "weight 1",
             "api n:1985",
             "check api passed",
             "check rtmp FAILED: refused",
         ];
         let words = |line: String| line.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert_eq!(details(View::new(&node), 0).into_iter().map(words).collect::<Vec<_>>(), expected);
+        assert_eq!(details(&node, 0).into_iter().map(words).collect::<Vec<_>>(), expected);
     }
 }

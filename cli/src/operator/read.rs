@@ -1,17 +1,17 @@
-//! Reads responses, and formats their values.
-//!
-//! [`typed`] reads a whole response, if every release's response fits its `proto` type. The others are read through a
-//! [`View`](super::view::View) of their type.
+//! Formats the values of responses.
 
-use super::client::ClientError;
-use serde::de::DeserializeOwned;
-use serde_json::Value;
+use serde::Serialize;
+use serde_json::{Value, json};
 use time::{OffsetDateTime, format_description::well_known::Rfc3339};
 
-/// Reads a response as its `proto` type. The caller keeps the original for `--json`.
-pub(crate) fn typed<T: DeserializeOwned>(response: &Value) -> Result<T, ClientError> {
-    T::deserialize(response)
-        .map_err(|error| ClientError::UnexpectedResponse(format!("unexpected response from control-api: {error}")))
+/// Shows a value as the API writes it, a list with commas, and `-` for nothing. Times need [`rfc3339`].
+pub(crate) fn text(value: &impl Serialize) -> String {
+    match json!(value) {
+        Value::Null => "-".to_owned(),
+        Value::String(text) => cell(&text),
+        Value::Array(items) => items.iter().map(text).collect::<Vec<_>>().join(", "),
+        other @ (Value::Bool(_) | Value::Number(_) | Value::Object(_)) => other.to_string(),
+    }
 }
 
 /// Shows a text, or `-` if it is empty.
@@ -79,18 +79,16 @@ pub(crate) fn pretty(value: &Value) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use serde_json::json;
 
     #[test]
-    fn older_and_newer_responses_fit_their_type_and_keep_their_times() {
+    fn values_are_shown_as_the_api_writes_them() {
+        assert_eq!(text(&Some(proto::session::Protocol::Webrtc)), "webrtc");
+        assert_eq!(text(&["x", "y"]), "x, y");
+        assert_eq!(text(&0.4), "0.4");
+        assert_eq!([text(&""), text(&None::<u64>)], ["-", "-"]);
         for time in ["2026-12-01T18:00:00Z", "2026-12-01T18:00:00.12345Z"] {
-            let response = json!({ "code": "c", "expires_at": time, "added_later": 1 });
-            let reset: proto::api::PasswordReset = typed(&response).unwrap();
-            assert_eq!(rfc3339(reset.expires_at), time);
-            assert_eq!(optional_cell(reset.url.as_deref()), "-");
+            assert_eq!(rfc3339(OffsetDateTime::parse(time, &Rfc3339).unwrap()), time);
         }
-        let error = typed::<proto::api::Replayed>(&json!({})).unwrap_err().to_string();
-        assert!(error.contains("missing field `events`"), "{error}");
     }
 
     #[test]

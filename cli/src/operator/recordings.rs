@@ -3,15 +3,17 @@
 use super::{
     client::{ApiClient, ClientError},
     download,
-    read::{ago, size, span, typed},
+    read::{ago, rfc3339, size, span, text},
     shown::{CommandOutput, Progress},
     table::Table,
-    view::{View, field},
 };
 use crate::cli::{ClipArgs, RecordingArgs};
-use proto::api::{IssuedToken, Page, PutRetention, Recording, RecordingState, Retention, Timeline};
+use proto::{
+    RecordingId,
+    api::{IssuedToken, Page, PutRetention, Recording, RecordingState, Retention, Timeline},
+};
 use reqwest::StatusCode;
-use serde_json::{Value, json};
+use serde_json::json;
 use std::{
     ops::Range,
     path::{Path, PathBuf},
@@ -36,38 +38,40 @@ fn path(RecordingArgs { stream, recording }: &RecordingArgs) -> String {
 /// `filter` is further query parameters, each with its `&`.
 pub(crate) async fn list(client: &mut ApiClient, stream: &str, filter: &str) -> Result<CommandOutput, ClientError> {
     let path = format!("/v1/streams/{stream}/recordings?limit=200{filter}");
-    let (recordings, more) = client.all(&path, RECORDINGS_MAX).await?;
-    let shown = CommandOutput::lines(table(&recordings, kit::clock::unix_ms()).lines(), Value::Array(recordings));
-    Ok(if more { shown.with_note(format!("Only the newest {RECORDINGS_MAX} recordings are listed.")) } else { shown })
+    let recordings = client.list(&path, RECORDINGS_MAX).await?;
+    let shown = CommandOutput::lines(table(&recordings.items, kit::clock::unix_ms()).lines(), recordings.json);
+    Ok(if recordings.is_truncated {
+        shown.with_note(format!("Only the newest {RECORDINGS_MAX} recordings are listed."))
+    } else {
+        shown
+    })
 }
 
-fn table(recordings: &[Value], now_ms: u64) -> Table {
+fn table(recordings: &[Recording], now_ms: u64) -> Table {
     let mut table = Table::new(&["recording", "state", "started", "length", "storage", "gaps", "title"]);
-    for recording in View::<Recording>::each(recordings) {
+    for recording in recordings {
         // The API has 0 until the recording is complete.
-        let once_ready = |amount: Option<u64>, shown: fn(u64) -> String| match amount {
-            Some(amount) if field!(recording.state).is(RecordingState::Ready) => shown(amount),
-            Some(_) | None => "-".to_owned(),
-        };
+        let once_ready =
+            |amount: String| if recording.state == RecordingState::Ready { amount } else { "-".to_owned() };
         table.row(vec![
-            field!(recording.id).text(),
+            text(&recording.id),
             state(recording),
-            ago(field!(recording.started_at).time(), now_ms),
-            once_ready(field!(recording.duration_ms).get(), span),
-            once_ready(field!(recording.bytes).get(), size),
-            once_ready(field!(recording.gaps).get(), |gaps| gaps.to_string()),
-            field!(recording.title).text(),
+            ago(Some(recording.started_at), now_ms),
+            once_ready(span(recording.duration_ms)),
+            once_ready(size(recording.bytes)),
+            once_ready(recording.gaps.to_string()),
+            text(&recording.title),
         ]);
     }
     table
 }
 
 /// Like `ready` or `ready, private, disk_full`.
-fn state(recording: View<'_, Recording>) -> String {
-    let private = field!(recording.private).is(true).then_some("private");
-    let kept = field!(recording.keep).is(true).then_some("kept");
-    let expired = field!(recording.erase_at).as_str().map(|time| format!("expired, restorable until {time:.16}Z"));
-    [field!(recording.state).as_str(), private, field!(recording.problem).as_str(), kept, expired.as_deref()]
+fn state(recording: &Recording) -> String {
+    let private = recording.private.then(|| "private".to_owned());
+    let kept = recording.keep.then(|| "kept".to_owned());
+    let expired = recording.erase_at.map(|at| format!("expired, restorable until {:.16}Z", rfc3339(at)));
+    [Some(text(&recording.state)), private, recording.problem.as_ref().map(text), kept, expired]
         .into_iter()
         .flatten()
         .collect::<Vec<_>>()
@@ -100,9 +104,8 @@ pub(crate) async fn mark(
 
 pub(crate) async fn restore(client: &mut ApiClient, recording: &RecordingArgs) -> Result<CommandOutput, ClientError> {
     let restored = client.post(&format!("{}:restore", path(recording)), &json!({})).await?;
-    let current = View::<Recording>::new(&restored);
-    let result =
-        if field!(current.keep).is(true) { "is available, and exempt from retention" } else { "has not expired" };
+    let current: Recording = client.parse(&restored).await?;
+    let result = if current.keep { "is available, and exempt from retention" } else { "has not expired" };
     Ok(CommandOutput::line(format!("Recording {} {result}.", recording.recording), restored))
 }
 
@@ -121,34 +124,26 @@ pub(crate) async fn retention(
     let path = format!("/v1/streams/{stream}/retention");
     let mut found = client.get(&path).await?;
     if reset || days.is_some() || max_bytes.is_some() {
-        let current = (!reset).then_some(View::<Retention>::new(&found));
-        let days = days.or(current.and_then(|current| field!(current.days?).get()));
-        let max_bytes = max_bytes.or(current.and_then(|current| field!(current.max_bytes?).get()));
+        let current: Retention = client.parse(&found).await?;
+        let days = days.or(current.days.filter(|_| !reset));
+        let max_bytes = max_bytes.or(current.max_bytes.filter(|_| !reset));
         found = client.put(&path, &json!(PutRetention { days, max_bytes })).await?;
     }
-    Ok(CommandOutput::lines(retention_lines(View::new(&found)), found))
+    Ok(CommandOutput::lines(retention_lines(&client.parse(&found).await?), found))
 }
 
-fn retention_lines(found: View<'_, Retention>) -> Vec<String> {
-    let bytes = |amount: View<'_, u64>| amount.get().map_or_else(|| "none".to_owned(), size);
-    let days = field!(found.days?).get().or(field!(found.default_days?).get());
-    let days = days.map_or_else(|| "none".to_owned(), |days| format!("{days} days"));
+fn retention_lines(found: &Retention) -> Vec<String> {
+    let days = found.days.or(found.default_days).map_or_else(|| "none".to_owned(), |days| format!("{days} days"));
     let mut lines = vec![
         format!("age limit   {days}"),
-        format!("size limit  {}", bytes(field!(found.max_bytes?))),
-        format!(
-            "stored      {}, of which {} is kept",
-            bytes(field!(found.stored_bytes)),
-            bytes(field!(found.kept_bytes))
-        ),
-        format!("per day     {}", bytes(field!(found.bytes_per_day))),
+        format!("size limit  {}", found.max_bytes.map_or_else(|| "none".to_owned(), size)),
+        format!("stored      {}, of which {} is kept", size(found.stored_bytes), size(found.kept_bytes)),
+        format!("per day     {}", size(found.bytes_per_day)),
     ];
-    if let Some(disk) = field!(found.disk?).get() {
-        lines.push(format!("disk        {}", disk.outlook()));
-    }
-    lines.extend(field!(found.paused?.reason).as_str().map(|reason| format!("paused      {reason}")));
-    lines.extend(field!(found.grace_hours).get().map(|hours| format!("grace       {hours} hours")));
-    lines.extend(field!(found.expiry_paused?.reason).as_str().map(|reason| format!("expiry      paused: {reason}")));
+    lines.extend(found.disk.map(|disk| format!("disk        {}", disk.outlook())));
+    lines.extend(found.paused.map(|pause| format!("paused      {}", text(&pause.reason))));
+    lines.push(format!("grace       {} hours", found.grace_hours));
+    lines.extend(found.expiry_paused.map(|pause| format!("expiry      paused: {}", text(&pause.reason))));
     lines
 }
 
@@ -165,16 +160,16 @@ pub(crate) async fn timeline(
     to: Option<OffsetDateTime>,
 ) -> Result<CommandOutput, ClientError> {
     let found = client.get(&format!("/v1/streams/{stream}/timeline?{}", range_query(from, to))).await?;
-    let timeline = View::<Timeline>::new(&found);
-    let time = |at: View<'_, OffsetDateTime>| format!("{:.19}Z", at.text());
+    let timeline: Timeline = client.parse(&found).await?;
+    let time = |at| format!("{:.19}Z", rfc3339(at));
     let mut rows = Vec::new();
-    for part in field!(timeline.spans).items() {
-        let cells = vec![time(field!(part.from)), time(field!(part.to)), field!(part.recording).text(), "-".to_owned()];
-        rows.push((field!(part.from).time(), cells));
+    for part in &timeline.spans {
+        let cells = vec![time(part.from), time(part.to), text(&part.recording), "-".to_owned()];
+        rows.push((part.from, cells));
     }
-    for gap in field!(timeline.gaps).items() {
-        let cells = vec![time(field!(gap.from)), time(field!(gap.to)), "-".to_owned(), field!(gap.reason).text()];
-        rows.push((field!(gap.from).time(), cells));
+    for gap in &timeline.gaps {
+        let cells = vec![time(gap.from), time(gap.to), "-".to_owned(), text(&gap.reason)];
+        rows.push((gap.from, cells));
     }
     rows.sort_by_key(|(start, _)| *start);
     let mut table = Table::new(&["from", "to", "recording", "gap"]);
@@ -193,14 +188,12 @@ pub(crate) async fn export(
     progress: Progress,
 ) -> Result<CommandOutput, ClientError> {
     let query = range_query(Some(range.start), Some(range.end));
-    let found = client.get(&format!("/v1/streams/{stream}/timeline?{query}")).await?;
-    let found = View::<Timeline>::new(&found);
-    let gaps = field!(found.gaps);
-    let url = format!("{}?{query}", field!(found.mp4).text());
+    let Timeline { mp4, gaps, .. } = client.read(&format!("/v1/streams/{stream}/timeline?{query}")).await?;
+    let url = format!("{mp4}?{query}");
     let saved = download::save(&url, &play_token(client, stream).await?, file, force, progress).await;
     let bytes = saved.map_err(|error| error.with_origin(client.web_origin()))?;
     let line = format!("{} is saved: {}", file.display(), size(bytes));
-    let shown = CommandOutput::line(line, json!({ "file": file, "bytes": bytes, "gaps": gaps.json() }));
+    let shown = CommandOutput::line(line, json!({ "file": file, "bytes": bytes, "gaps": gaps }));
     let has_gaps = !gaps.is_empty();
     Ok(if has_gaps {
         shown.with_note("The range has gaps, which are cut out. `keystone recordings timeline` lists them.")
@@ -212,14 +205,13 @@ pub(crate) async fn export(
 /// Edges accept only play tokens, not accounts. A preview also gets drafts, and what is trimmed off.
 async fn play_token(client: &mut ApiClient, stream: &str) -> Result<String, ClientError> {
     let asked = json!({ "action": "play", "preview": true, "ttl_seconds": TOKEN_SECONDS });
-    let issued: IssuedToken = typed(&client.post(&format!("/v1/streams/{stream}/tokens"), &asked).await?)?;
-    Ok(issued.token)
+    let issued = client.post(&format!("/v1/streams/{stream}/tokens"), &asked).await?;
+    Ok(client.parse::<IssuedToken>(&issued).await?.token)
 }
 
 pub(crate) async fn start(client: &mut ApiClient, stream: &str) -> Result<CommandOutput, ClientError> {
     let recording = client.post(&format!("/v1/streams/{stream}/recordings"), &json!({})).await?;
-    let started = View::<Recording>::new(&recording);
-    let id = field!(started.id).text();
+    let Recording { id, .. } = client.parse(&recording).await?;
     Ok(CommandOutput::line(
         format!("{stream} is recorded as {id}. To stop: keystone recordings stop {stream}"),
         recording,
@@ -227,9 +219,8 @@ pub(crate) async fn start(client: &mut ApiClient, stream: &str) -> Result<Comman
 }
 
 pub(crate) async fn stop(client: &mut ApiClient, stream: &str) -> Result<CommandOutput, ClientError> {
-    let newest = client.get(&format!("/v1/streams/{stream}/recordings")).await?;
-    let newest = View::<Page<Recording>>::new(&newest);
-    let id = running(field!(newest.items)).ok_or_else(|| ClientError::Refused {
+    let newest: Page<Recording> = client.read(&format!("/v1/streams/{stream}/recordings")).await?;
+    let id = running(&newest.items).ok_or_else(|| ClientError::Refused {
         code: "recording-not-found".to_owned(),
         detail: format!("{stream} is not being recorded; `keystone recordings list {stream}` shows its recordings"),
         status: StatusCode::NOT_FOUND,
@@ -241,9 +232,8 @@ pub(crate) async fn stop(client: &mut ApiClient, stream: &str) -> Result<Command
 }
 
 /// The recording in progress. A stream has at most one.
-fn running(recordings: View<'_, Vec<Recording>>) -> Option<&str> {
-    let running = recordings.items().find(|recording| field!(recording.state).is(RecordingState::Recording))?;
-    field!(running.id).as_str()
+fn running(recordings: &[Recording]) -> Option<RecordingId> {
+    recordings.iter().find(|recording| recording.state == RecordingState::Recording).map(|recording| recording.id)
 }
 
 pub(crate) async fn delete(client: &mut ApiClient, recording: &RecordingArgs) -> Result<CommandOutput, ClientError> {
@@ -267,19 +257,18 @@ pub(crate) async fn download(
     let RecordingArgs { stream, recording: id } = recording;
     let file = file.unwrap_or_else(|| PathBuf::from(format!("{stream}-{id}.mp4")));
     let found = wait_until_saved(client, recording).await?;
-    let found = View::<Recording>::new(&found);
     let token = play_token(client, stream).await?;
-    let saved = download::save(&clip_url(field!(found.mp4).text(), clip), &token, &file, force, progress).await;
+    let saved = download::save(&clip_url(found.mp4, clip), &token, &file, force, progress).await;
     let bytes = match saved.map_err(|error| error.with_origin(client.web_origin())) {
         Err(ClientError::Refused { code, status, docs, .. })
-            if code == "recording-not-found" && field!(found.state).is(RecordingState::Recording) =>
+            if code == "recording-not-found" && found.state == RecordingState::Recording =>
         {
             let detail = "the recording has no saved segment yet; try again in a few seconds".to_owned();
             return Err(ClientError::Refused { code, detail, status, docs });
         }
         saved => saved?,
     };
-    let complete = field!(found.state).is(RecordingState::Ready);
+    let complete = found.state == RecordingState::Ready;
     let line = format!("{} is saved: {}", file.display(), size(bytes));
     let shown = CommandOutput::line(line, json!({ "file": file, "bytes": bytes, "recording_complete": complete }));
     Ok(if complete {
@@ -290,16 +279,15 @@ pub(crate) async fn download(
 }
 
 /// Reads a recording, once it is no longer `saving` or after [`SAVING_TIMEOUT`].
-async fn wait_until_saved(client: &mut ApiClient, recording: &RecordingArgs) -> Result<Value, ClientError> {
-    let is_saving = |found: View<'_, Recording>| field!(found.state).is(RecordingState::Saving);
+async fn wait_until_saved(client: &mut ApiClient, recording: &RecordingArgs) -> Result<Recording, ClientError> {
     let deadline = Instant::now() + SAVING_TIMEOUT;
-    let mut found = client.get(&path(recording)).await?;
-    if is_saving(View::new(&found)) {
+    let mut found: Recording = client.read(&path(recording)).await?;
+    if found.state == RecordingState::Saving {
         say::note("Waiting for the recording's last segments.");
     }
-    while is_saving(View::new(&found)) && Instant::now() < deadline {
+    while found.state == RecordingState::Saving && Instant::now() < deadline {
         tokio::time::sleep(POLL_INTERVAL).await;
-        found = client.get(&path(recording)).await?;
+        found = client.read(&path(recording)).await?;
     }
     Ok(found)
 }
@@ -315,6 +303,7 @@ fn clip_url(mut url: String, clip: &ClipArgs) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::operator::samples;
 
     #[test]
     fn a_clip_becomes_query_parameters() {
@@ -328,18 +317,16 @@ mod tests {
     #[test]
     fn a_recording_has_its_length_and_size_once_it_is_ready() {
         let recordings = [
-            json!({"id": "r2", "title": "Show", "state": "recording", "started_at": "1970-01-01T00:00:08Z", "duration_ms": 0, "bytes": 0, "gaps": 0}),
-            json!({"id": "r1", "title": "Show", "state": "ready", "started_at": "1970-01-01T00:00:01Z", "duration_ms": 5_000,
-                "bytes": 2_500_000, "gaps": 0}),
-        ];
+            json!({"id": samples::id(2), "state": "recording", "started_at": "1970-01-01T00:00:08Z"}),
+            json!({"started_at": "1970-01-01T00:00:01Z", "duration_ms": 5_000, "bytes": 2_500_000}),
+        ]
+        .map(samples::recording);
         let lines = table(&recordings, 10_000).lines();
-        assert_eq!(lines[1], "r2         recording  2 s ago       -        -     -  Show");
-        assert_eq!(lines[2], "r1         ready      9 s ago     5 s     3 MB     0  Show");
-        assert_eq!(
-            state(View::new(&json!({"state": "ready", "private": true, "problem": "disk_full"}))),
-            "ready, private, disk_full"
-        );
-        assert_eq!(running(View::new(&json!(recordings))), Some("r2"));
-        assert_eq!(running(View::new(&json!(recordings[1..]))), None);
+        assert!(lines[1].ends_with("2  recording  2 s ago       -        -     -  Show"), "{lines:?}");
+        assert!(lines[2].ends_with("1  ready      9 s ago     5 s     3 MB     0  Show"), "{lines:?}");
+        let cut_short = samples::recording(json!({"private": true, "problem": "disk_full"}));
+        assert_eq!(state(&cut_short), "ready, private, disk_full");
+        assert_eq!(running(&recordings), Some(recordings[0].id));
+        assert_eq!(running(&recordings[1..]), None);
     }
 }

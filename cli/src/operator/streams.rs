@@ -3,37 +3,40 @@
 use super::{
     client::{ApiClient, ClientError},
     list::{check_rows, read_list},
-    read::{cell, optional_cell, typed},
+    read::{cell, optional_cell, rfc3339, text},
     shown::CommandOutput,
     table::Table,
-    view::{View, field},
 };
 use crate::cli::SourceArgs;
 use proto::{
     RecordingId, StreamId,
-    api::{ImportOutcome, NewStream, Source, SourceImport, Stream},
+    api::{ImportOutcome, Ingest, NewStream, Playback, Source, SourceImport, Stream},
 };
-use serde_json::{Value, json};
+use serde_json::json;
 use std::path::Path;
 
 /// The maximum number of streams listed.
 const STREAMS_MAX: usize = 10_000;
 
 pub(crate) async fn list(client: &mut ApiClient, owner: &str) -> Result<CommandOutput, ClientError> {
-    let (streams, more) = client.all(&format!("/v1/streams?owner={owner}&limit=200"), STREAMS_MAX).await?;
+    let streams = client.list::<Stream>(&format!("/v1/streams?owner={owner}&limit=200"), STREAMS_MAX).await?;
     let mut table = Table::new(&["stream", "state", "viewers", "visibility", "owner", "title"]);
-    for stream in View::<Stream>::each(&streams) {
+    for stream in &streams.items {
         table.row(vec![
-            field!(stream.id).text(),
+            text(&stream.id),
             state(stream).to_owned(),
-            field!(stream.live?.viewers).text(),
-            field!(stream.visibility).text(),
-            field!(stream.owner_handle).text(),
-            field!(stream.title).text(),
+            text(&stream.live.as_ref().map(|live| live.viewers)),
+            text(&stream.visibility),
+            text(&stream.owner_handle),
+            text(&stream.title),
         ]);
     }
-    let shown = CommandOutput::lines(table.lines(), Value::Array(streams));
-    Ok(if more { shown.with_note(format!("Only the newest {STREAMS_MAX} streams are listed.")) } else { shown })
+    let shown = CommandOutput::lines(table.lines(), streams.json);
+    Ok(if streams.is_truncated {
+        shown.with_note(format!("Only the newest {STREAMS_MAX} streams are listed."))
+    } else {
+        shown
+    })
 }
 
 pub(crate) async fn create(
@@ -44,7 +47,9 @@ pub(crate) async fn create(
 ) -> Result<CommandOutput, ClientError> {
     let created =
         client.post("/v1/streams", &json!({ "title": title, "visibility": visibility, "record": record })).await?;
-    Ok(CommandOutput::lines(details(&created), created).with_note("The stream is created. Its key is shown only once."))
+    let NewStream { stream, stream_key, ingest, playback, play_token } = client.parse(&created).await?;
+    let lines = details(&stream, &ingest, &playback, Some(stream_key), play_token.map(|issued| issued.token));
+    Ok(CommandOutput::lines(lines, created).with_note("The stream is created. Its key is shown only once."))
 }
 
 pub(crate) async fn show(client: &mut ApiClient, id: &str) -> Result<CommandOutput, ClientError> {
@@ -52,9 +57,10 @@ pub(crate) async fn show(client: &mut ApiClient, id: &str) -> Result<CommandOutp
     let ingest = client.get(&format!("/v1/streams/{id}/ingest")).await?;
     let playback = client.get(&format!("/v1/streams/{id}/playback")).await?;
     let report = json!({ "stream": stream, "ingest": ingest, "playback": playback });
-    let shown = CommandOutput::lines(details(&report), report);
-    let stream = View::<Stream>::new(&stream);
-    Ok(if field!(stream.rehearsal).is(true) {
+    let stream: Stream = client.parse(&stream).await?;
+    let lines = details(&stream, &client.parse(&ingest).await?, &client.parse(&playback).await?, None, None);
+    let shown = CommandOutput::lines(lines, report);
+    Ok(if stream.rehearsal {
         shown.with_note("The stream is in rehearsal. Only its managers can watch.")
     } else {
         shown
@@ -83,41 +89,34 @@ pub(crate) async fn source(client: &mut ApiClient, args: SourceArgs) -> anyhow::
     let url = if url.as_deref() == Some("-") { Some(std::io::read_to_string(std::io::stdin())?) } else { url };
     if url.is_none() && recordings.is_empty() {
         let source = client.get(&path).await?;
-        return Ok(CommandOutput::lines(source_details(&source), source));
+        return Ok(CommandOutput::lines(source_details(&client.parse(&source).await?), source));
     }
-    let mut body = json!({
+    let body = json!({
         "url": url, "recordings": Some(recordings).filter(|ids| !ids.is_empty()), "start_at": start_at, "loop": repeats, "zone": zone,
         "mode": if on_demand { "on_demand" } else { "always" }, "role": if backup { "backup" } else { "primary" },
+        "allow_private": allow_private, "fingerprint": fingerprint,
     });
-    // An older control-api refuses these fields.
-    if allow_private {
-        body["allow_private"] = true.into();
-    }
-    if let Some(fingerprint) = fingerprint {
-        body["fingerprint"] = fingerprint.into();
-    }
     let source = client.put(&path, &body).await?;
     let note = format!("The source is set. To see its state: keystone streams source {stream}");
-    Ok(CommandOutput::lines(source_details(&source), source).with_note(note))
+    Ok(CommandOutput::lines(source_details(&client.parse(&source).await?), source).with_note(note))
 }
 
-fn source_details(source: &Value) -> Vec<String> {
-    let source = View::<Source>::new(source);
-    let ids = |list: View<'_, Vec<RecordingId>>| (!list.is_empty()).then(|| list.text());
+fn source_details(source: &Source) -> Vec<String> {
+    let ids = |list: &[RecordingId]| (!list.is_empty()).then(|| text(&list));
     let mut rows = vec![
-        ("server", field!(source.server).optional_text()),
-        ("recordings", ids(field!(source.recordings))),
-        ("start_at", field!(source.start_at).optional_text()),
-        ("mode", field!(source.mode).optional_text()),
-        ("role", field!(source.role).optional_text()),
-        ("zone", field!(source.zone).optional_text()),
-        ("edge", field!(source.edge).optional_text()),
-        ("state", field!(source.state).optional_text()),
-        ("error", field!(source.error).optional_text()),
-        ("private_recordings", ids(field!(source.private_recordings))),
+        ("server", source.server.as_ref().map(text)),
+        ("recordings", ids(&source.recordings)),
+        ("start_at", source.start_at.map(rfc3339)),
+        ("mode", Some(text(&source.mode))),
+        ("role", Some(text(&source.role))),
+        ("zone", source.zone.as_ref().map(text)),
+        ("edge", source.edge.as_ref().map(text)),
+        ("state", Some(text(&source.state))),
+        ("error", source.error.as_ref().map(text)),
+        ("private_recordings", ids(&source.private_recordings)),
     ];
-    for item in field!(source.skipped).items() {
-        rows.push(("skipped", Some(format!("{}: {}", field!(item.recording).text(), field!(item.reason).text()))));
+    for item in &source.skipped {
+        rows.push(("skipped", Some(format!("{}: {}", text(&item.recording), text(&item.reason)))));
     }
     labelled(rows)
 }
@@ -147,13 +146,13 @@ pub(crate) async fn import(
     let csv = read_list(file)?;
     let retention = retention_days.map(|days| format!("&retention_days={days}")).unwrap_or_default();
     let mut report = client.upload(&format!("/v1/sources:import?dry_run=true{retention}"), &csv).await?;
-    let checked = View::<SourceImport>::new(&report);
-    check_rows(field!(checked.rows).items().map(|row| (field!(row.line), field!(row.error?))))?;
+    let checked: SourceImport = client.parse(&report).await?;
+    check_rows(checked.rows.into_iter().map(|row| (row.line, row.error)))?;
     if !dry_run {
         let renaming = if rename { "&rename=true" } else { "" };
         report = client.upload(&format!("/v1/sources:import?dry_run=false{renaming}{retention}"), &csv).await?;
     }
-    let SourceImport { rows, ignored_columns } = typed(&report)?;
+    let SourceImport { rows, ignored_columns } = client.parse(&report).await?;
     let mut table = Table::new(&["line", "result", "stream", "server", "title"]);
     for row in &rows {
         table.row(vec![
@@ -183,35 +182,40 @@ pub(crate) async fn import(
     Ok(CommandOutput::lines(table.lines(), report).with_note(note))
 }
 
-fn state(stream: View<'_, Stream>) -> &'static str {
-    if field!(stream.live).is_present() {
+fn state(stream: &Stream) -> &'static str {
+    if stream.live.is_some() {
         "live"
-    } else if field!(stream.reconnecting).is_present() {
+    } else if stream.reconnecting.is_some() {
         "reconnecting"
     } else {
         "offline"
     }
 }
 
-/// `report` is a new stream, or the same without its secrets.
-fn details(report: &Value) -> Vec<String> {
-    let report = View::<NewStream>::new(report);
+/// Only a new stream has its key and token.
+fn details(
+    stream: &Stream,
+    ingest: &Ingest,
+    playback: &Playback,
+    stream_key: Option<String>,
+    play_token: Option<String>,
+) -> Vec<String> {
     labelled(vec![
-        ("id", field!(report.stream.id).optional_text()),
-        ("title", field!(report.stream.title).optional_text()),
-        ("visibility", field!(report.stream.visibility).optional_text()),
-        ("metadata", field!(report.stream.metadata).optional_text()),
-        ("viewers", field!(report.stream.live?.viewers).optional_text()),
-        ("stream key", field!(report.stream_key).optional_text()),
-        ("rtmp", field!(report.ingest.rtmp).optional_text()),
-        ("srt", field!(report.ingest.srt).optional_text()),
-        ("whip", field!(report.ingest.whip).optional_text()),
-        ("watch", field!(report.playback.watch).optional_text()),
-        ("embed", field!(report.playback.embed).optional_text()),
-        ("hls", field!(report.playback.hls).optional_text()),
-        ("whep", field!(report.playback.whep).optional_text()),
-        ("play token", field!(report.play_token?.token).optional_text()),
-        ("state", Some(state(field!(report.stream)).to_owned())),
+        ("id", Some(text(&stream.id))),
+        ("title", Some(text(&stream.title))),
+        ("visibility", Some(text(&stream.visibility))),
+        ("metadata", stream.metadata.as_ref().map(text)),
+        ("viewers", stream.live.as_ref().map(|live| text(&live.viewers))),
+        ("stream key", stream_key),
+        ("rtmp", Some(text(&ingest.rtmp))),
+        ("srt", Some(text(&ingest.srt))),
+        ("whip", Some(text(&ingest.whip))),
+        ("watch", Some(text(&playback.watch))),
+        ("embed", Some(text(&playback.embed))),
+        ("hls", Some(text(&playback.hls))),
+        ("whep", Some(text(&playback.whep))),
+        ("play token", play_token),
+        ("state", Some(state(stream).to_owned())),
     ])
 }
 
@@ -223,14 +227,18 @@ fn labelled(rows: Vec<(&str, Option<String>)>) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::operator::samples;
 
     #[test]
     fn details_leave_out_what_is_absent() {
-        let report = json!({ "stream": { "id": "cam1", "live": { "viewers": 2 } } });
-        assert_eq!(details(&report), ["id          cam1", "viewers     2", "state       live"]);
-        assert_eq!(
-            [json!({ "reconnecting": {} }), json!({})].each_ref().map(View::new).map(state),
-            ["reconnecting", "offline"]
-        );
+        let time = "1970-01-01T00:00:00Z";
+        let live = json!({ "epoch": 1, "protocol": "rtmp", "viewers": 2, "audience": 2, "since": time });
+        let stream = samples::stream(json!({ "live": live }));
+        let lines = details(&stream, &Ingest::default(), &Playback::default(), None, None);
+        assert_eq!(lines[..4], ["id          cam1", "title       Gate", "visibility  public", "viewers     2"]);
+        assert_eq!(lines[4], "rtmp        -");
+        assert_eq!(lines[11..], ["state       live"]);
+        let others = [json!({ "reconnecting": { "since": time, "until": time } }), json!({})].map(samples::stream);
+        assert_eq!(others.each_ref().map(state), ["reconnecting", "offline"]);
     }
 }

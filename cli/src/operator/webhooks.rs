@@ -2,10 +2,9 @@
 
 use super::{
     client::{ApiClient, ClientError},
-    read::{ago, typed},
+    read::{ago, text},
     shown::CommandOutput,
     table::Table,
-    view::{View, field},
 };
 use proto::api::{Delivery, NewWebhook, Replayed, Webhook};
 use serde_json::{Value, json};
@@ -16,27 +15,27 @@ const WEBHOOKS_MAX: usize = 10_000;
 const DELIVERIES_MAX: usize = 1_000;
 
 pub(crate) async fn list(client: &mut ApiClient) -> Result<CommandOutput, ClientError> {
-    let (webhooks, _) = client.all("/v1/webhooks", WEBHOOKS_MAX).await?;
+    let webhooks = client.list::<Webhook>("/v1/webhooks", WEBHOOKS_MAX).await?;
     let mut table = Table::new(&["webhook", "url", "enabled", "waiting", "failed", "events"]);
-    for webhook in View::<Webhook>::each(&webhooks) {
+    for webhook in &webhooks.items {
         table.row(vec![
-            field!(webhook.id).text(),
-            field!(webhook.url).text(),
-            field!(webhook.enabled).text(),
-            field!(webhook.pending).text(),
-            field!(webhook.failed).text(),
-            field!(webhook.events).text(),
+            text(&webhook.id),
+            text(&webhook.url),
+            text(&webhook.enabled),
+            text(&webhook.pending),
+            text(&webhook.failed),
+            text(&webhook.events),
         ]);
     }
-    Ok(CommandOutput::lines(table.lines(), Value::Array(webhooks)))
+    Ok(CommandOutput::lines(table.lines(), webhooks.json))
 }
 
 pub(crate) async fn create(client: &mut ApiClient, url: &str, events: &[String]) -> Result<CommandOutput, ClientError> {
     let created = client.post("/v1/webhooks", &body_of(url, events)).await?;
-    let new = View::<NewWebhook>::new(&created);
-    let id = field!(new.webhook.id).text();
+    let new: NewWebhook = client.parse(&created).await?;
+    let id = new.webhook.id;
     // The secret alone on standard output, for scripts.
-    Ok(CommandOutput::line(field!(new.secret).text(), created)
+    Ok(CommandOutput::line(new.secret, created)
         .with_note(format!("Webhook {id} is created. Its signing secret, shown only once:")))
 }
 
@@ -58,21 +57,25 @@ pub(crate) async fn test(client: &mut ApiClient, webhook: &str) -> Result<Comman
 
 pub(crate) async fn deliveries(client: &mut ApiClient, webhook: &str) -> Result<CommandOutput, ClientError> {
     let path = format!("/v1/webhooks/{webhook}/deliveries?limit=200");
-    let (deliveries, more) = client.all(&path, DELIVERIES_MAX).await?;
-    let shown = CommandOutput::lines(table(&deliveries, kit::clock::unix_ms()).lines(), Value::Array(deliveries));
-    Ok(if more { shown.with_note(format!("Only the newest {DELIVERIES_MAX} deliveries are listed.")) } else { shown })
+    let deliveries = client.list(&path, DELIVERIES_MAX).await?;
+    let shown = CommandOutput::lines(table(&deliveries.items, kit::clock::unix_ms()).lines(), deliveries.json);
+    Ok(if deliveries.is_truncated {
+        shown.with_note(format!("Only the newest {DELIVERIES_MAX} deliveries are listed."))
+    } else {
+        shown
+    })
 }
 
-fn table(deliveries: &[Value], now_ms: u64) -> Table {
+fn table(deliveries: &[Delivery], now_ms: u64) -> Table {
     let mut table = Table::new(&["event", "about", "happened", "state", "tries", "answer"]);
-    for delivery in View::<Delivery>::each(deliveries) {
+    for delivery in deliveries {
         table.row(vec![
-            field!(delivery.r#type).text(),
-            field!(delivery.subject).text(),
-            ago(field!(delivery.at).time(), now_ms),
-            field!(delivery.state).text(),
-            field!(delivery.tries).text(),
-            field!(delivery.error).optional_text().unwrap_or_else(|| field!(delivery.status).text()),
+            text(&delivery.r#type),
+            text(&delivery.subject),
+            ago(Some(delivery.at), now_ms),
+            text(&delivery.state),
+            text(&delivery.tries),
+            delivery.error.as_ref().map_or_else(|| text(&delivery.status), text),
         ]);
     }
     table
@@ -85,13 +88,14 @@ pub(crate) async fn replay(
     to: Option<&str>,
 ) -> Result<CommandOutput, ClientError> {
     let answer = client.post(&format!("/v1/webhooks/{webhook}:replay"), &json!({ "from": from, "to": to })).await?;
-    let Replayed { events } = typed(&answer)?;
+    let Replayed { events } = client.parse(&answer).await?;
     Ok(CommandOutput::line(format!("{events} events are sent again."), answer))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::operator::samples;
 
     #[test]
     fn the_api_chooses_the_events_unless_some_are_named() {
@@ -106,7 +110,8 @@ mod tests {
             json!({"type": "stream.live", "subject": "stream/cam1", "at": "1970-01-01T00:00:01Z", "state": "pending", "tries": 3,
                 "status": 500, "error": "answered 500"}),
             json!({"type": "node.up", "subject": "node/n1", "at": "1970-01-01T00:00:02Z", "state": "delivered", "tries": 1, "status": 204}),
-        ];
+        ]
+        .map(|changes| samples::changed(json!({"id": samples::id(1), "data": {}}), changes));
         let lines = table(&deliveries, 10_000).lines();
         assert_eq!(lines[1], "stream.live  stream/cam1   9 s ago  pending        3  answered 500");
         assert!(lines[2].ends_with("delivered      1  204"), "{}", lines[2]);

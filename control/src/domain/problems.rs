@@ -1,10 +1,11 @@
-//! Describes the problems of streams, of accounts' monthly traffic, and of the recording store.
+//! Describes the problems of streams, of webhooks, of accounts' monthly traffic, and of the recording store.
 
 use super::quota::{TRAFFIC_WARNING_PERCENT, Traffic};
 use proto::{
     StreamId, UserId,
     api::{ClusterProblem, DiskForecast, GapReason, RecordingStorage, SourceSummary, StorageAdvice},
 };
+use uuid::Uuid;
 
 /// A stream that should be recorded, and is not.
 #[derive(Debug)]
@@ -16,6 +17,16 @@ pub struct Unrecorded {
     pub pause: Option<GapReason>,
 }
 
+/// A restream that has sent nothing since its last failure.
+#[derive(Debug)]
+pub struct FailingRestream {
+    pub id: Uuid,
+    pub name: String,
+    pub stream: StreamId,
+    pub title: String,
+    pub error: String,
+}
+
 fn of_stream(code: &str, stream: StreamId, title: String, detail: String) -> ClusterProblem {
     let problem = ClusterProblem::new(code, stream.as_str(), detail);
     ClusterProblem { stream: Some(stream), title: Some(title), ..problem }
@@ -24,6 +35,22 @@ fn of_stream(code: &str, stream: StreamId, title: String, detail: String) -> Clu
 pub fn source_failed(SourceSummary { stream, title, error, .. }: SourceSummary) -> ClusterProblem {
     let detail = format!("the source of {title:?} ({stream}) is failing: {}", error.unwrap_or_default());
     of_stream("source_failed", stream, title, detail)
+}
+
+/// The subject is the restream, because a stream can have several.
+pub fn restream_failed(FailingRestream { id, name, stream, title, error }: FailingRestream) -> ClusterProblem {
+    let detail = format!("the restream {name:?} of {title:?} ({stream}) is failing: {error}");
+    ClusterProblem { subject: id.to_string(), ..of_stream("restream_failed", stream, title, detail) }
+}
+
+/// `owner` is an account's handle. The URL is left out, because it may contain a secret.
+pub fn webhook_failed(id: Uuid, owner: Option<&str>) -> ClusterProblem {
+    let of_owner = owner.map(|handle| format!(" of @{handle}")).unwrap_or_default();
+    let detail = format!("the webhook {id}{of_owner} has lost events, because its receiver failed for a day");
+    let remedy = format!(
+        "see `keystone webhooks deliveries {id}`; repair the receiver and replay the events, or disable the webhook"
+    );
+    ClusterProblem::new("webhook_failed", &id.to_string(), detail).with_remedy(&remedy)
 }
 
 pub fn not_recording(Unrecorded { stream, title, is_camera, rehearsal, pause }: Unrecorded) -> ClusterProblem {
@@ -67,7 +94,7 @@ pub fn traffic_short(account: UserId, handle: &str, traffic: Traffic) -> Cluster
 pub fn of_storage(storage: &RecordingStorage) -> Vec<ClusterProblem> {
     let edges = storage.edges.iter().filter_map(|report| {
         let edge = report.edge.as_str();
-        let advice = StorageAdvice::of(edge, report.problem.map(|code| code.as_str()), report.segments_waiting)?;
+        let advice = StorageAdvice::of(report)?;
         let detail = format!("recordings at {}", advice.reason);
         Some(ClusterProblem::new("storage_failed", edge, detail).with_remedy(&advice.remedy))
     });

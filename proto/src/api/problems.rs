@@ -1,6 +1,6 @@
 //! What needs an administrator, in the words that the API, mail and the command line share.
 
-use super::DiskForecast;
+use super::{DiskForecast, EdgeStorage, StorageProblem};
 use crate::ids::StreamId;
 use serde::{Deserialize, Serialize};
 
@@ -13,8 +13,8 @@ const DISK_WARN_DAYS: u64 = 7;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 pub struct ClusterProblem {
     /// `source_failed`, `not_recording`, `standby_lost`, `disk_filling`, `storage_failed`, `expiry_paused`, `node_not_up`, `edge_lost`, `control_lost`,
-    /// `edge_unreachable`, `node_unreachable`, `control_unreachable`, `link_full`, `packet_loss`, `clock_wrong`, `store_refused`, `traffic_low` or `traffic_used_up`.
-    /// Later versions may add codes.
+    /// `edge_unreachable`, `node_unreachable`, `control_unreachable`, `link_full`, `packet_loss`, `clock_wrong`, `store_refused`, `traffic_low`, `traffic_used_up`,
+    /// `restream_failed` or `webhook_failed`. Later versions may add codes.
     pub code: String,
     /// What is affected. With `code`, it identifies the problem for as long as that lasts.
     #[serde(default)]
@@ -32,7 +32,7 @@ pub struct ClusterProblem {
 }
 
 impl ClusterProblem {
-    /// The code of a refusal by PostgreSQL or Redis. Unlike most problems, it makes `keystone status` and `keystone doctor` fail.
+    /// The code of a refusal by PostgreSQL or Redis. Unlike most problems, it makes `keystone doctor` fail.
     pub const STORE_REFUSED: &str = "store_refused";
 
     pub fn new(code: &str, subject: &str, detail: String) -> Self {
@@ -83,28 +83,36 @@ pub struct StorageAdvice {
 }
 
 impl StorageAdvice {
-    /// `code` is text, because a newer edge may report problems that this version does not know.
-    pub fn of(edge: &str, code: Option<&str>, segments_waiting: u64) -> Option<Self> {
+    /// `None` if the edge has no problem.
+    pub fn of(report: &EdgeStorage) -> Option<Self> {
+        let EdgeStorage { ref edge, problem, segments_waiting, .. } = *report;
         let adopt = format!(
             "mount the store, or give all edges the same bucket or shared directory; \
          if the store was replaced on purpose, run `keystone recordings adopt-store {edge}`"
         );
-        let (what, remedy) = match code {
+        let (what, remedy) = match problem {
             None if segments_waiting < BACKLOG_WARN_SEGMENTS => return None,
             None => ("uploads are behind", "check the bandwidth to the store"),
-            Some("delete_denied") => ("cannot delete from the store", "grant permission to delete objects"),
-            Some("store_unavailable") => {
+            Some(StorageProblem::DeleteDenied) => {
+                ("cannot delete from the store", "grant permission to delete objects")
+            }
+            Some(StorageProblem::StoreUnavailable) => {
                 ("the store is unavailable", "check RECORDINGS_URL, the credentials and the store's free space")
             }
-            Some("store_not_shared") => ("does not see the cluster's store, and takes no recordings", adopt.as_str()),
-            Some("spool_unwritable") => ("cannot write to its spool", "make RECORDINGS_SPOOL writable for the edge"),
-            Some("disk_full") => ("free space is below RECORDINGS_MIN_FREE_MB", "free up space or enlarge the disk"),
-            Some(other) => (other, "check the edge's log"),
+            Some(StorageProblem::StoreNotShared) => {
+                ("does not see the cluster's store, and takes no recordings", adopt.as_str())
+            }
+            Some(StorageProblem::SpoolUnwritable) => {
+                ("cannot write to its spool", "make RECORDINGS_SPOOL writable for the edge")
+            }
+            Some(StorageProblem::DiskFull) => {
+                ("free space is below RECORDINGS_MIN_FREE_MB", "free up space or enlarge the disk")
+            }
         };
         Some(Self {
             reason: format!("{edge}: {what} (segments waiting: {segments_waiting})"),
             remedy: remedy.to_owned(),
-            is_failure: code.is_some(),
+            is_failure: problem.is_some(),
         })
     }
 }

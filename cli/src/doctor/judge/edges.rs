@@ -1,4 +1,4 @@
-//! Checks of the edges: that they reach each other, and have current versions, ffmpeg, a working encoder, spare
+//! Checks of the edges: that they reach each other, and have ffmpeg, a working encoder, spare
 //! transcoding cores, the SRT passphrase and large enough UDP buffers.
 
 use super::{Finding, fail, ok, skipped, warn};
@@ -13,12 +13,12 @@ const RECEIVE_BUFFER_BYTES: u64 = 4 * 1024 * 1024;
 pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
     let edges: Vec<_> = facts.services.iter().flatten().flatten().filter(|service| service.kind == "edge").collect();
     if edges.is_empty() {
-        return ["hls", "whep", "ffmpeg", "encoder", "transcoding", "srt", "buffers"]
+        return ["hls", "ffmpeg", "encoder", "transcoding", "srt", "buffers"]
             .map(|check| skipped(check, "needs the edge list"))
             .into();
     }
     let mut findings = hls(&edges);
-    findings.extend([whep(&edges), ffmpeg(&edges), encoder(&edges), transcoding(&edges), srt(&edges)]);
+    findings.extend([ffmpeg(&edges), encoder(&edges), transcoding(&edges), srt(&edges)]);
     findings.push(buffers(&edges));
     findings
 }
@@ -40,20 +40,6 @@ fn hls(edges: &[&Service]) -> Vec<Finding> {
     findings
 }
 
-/// SRS's API does not report `rtmp_to_rtc`, so the warning stands for as long as any edge depends on it.
-fn whep(edges: &[&Service]) -> Finding {
-    match ids(edges, |edge| ["0.1.", "0.2."].iter().any(|release| edge.version.starts_with(release))) {
-        Some(old) => warn(
-            "whep",
-            format!(
-                "a node with the current srs.conf is ahead of {old}, where its RTMP and SRT streams do not play by WebRTC"
-            ),
-            "keep `rtmp_to_rtc on` in SRS until those edges are upgraded (docs/operations.md)",
-        ),
-        None => ok("whep", "all edges packetize RTMP and SRT streams, so SRS needs no `rtmp_to_rtc`"),
-    }
-}
-
 fn buffers(edges: &[&Service]) -> Finding {
     if let Some(small) = ids(edges, |edge| edge.receive_buffer_bytes.is_some_and(|bytes| bytes < RECEIVE_BUFFER_BYTES))
     {
@@ -69,7 +55,7 @@ fn buffers(edges: &[&Service]) -> Finding {
     } else if edges.iter().all(|edge| edge.receive_buffer_bytes.is_some()) {
         ok("buffers", "all edges have the UDP receive buffers that they request")
     } else {
-        skipped("buffers", "needs edges of 0.4 or later")
+        skipped("buffers", "an edge has not reported the size of its UDP buffers")
     }
 }
 
@@ -86,7 +72,7 @@ fn ffmpeg(edges: &[&Service]) -> Finding {
     } else if edges.iter().all(|edge| edge.has_ffmpeg.is_some()) {
         ok("ffmpeg", "installed on all edges")
     } else {
-        skipped("ffmpeg", "needs the metrics of up-to-date edges, which are read only on a server")
+        skipped("ffmpeg", "needs the edges' metrics, which are read only on a server")
     }
 }
 
@@ -101,7 +87,7 @@ fn encoder(edges: &[&Service]) -> Finding {
             "set EDGE_TRANSCODE_ENCODER to an encoder that works there, with FFmpeg 5.1 or later (docs/transcoding.md)";
         fail("encoder", failures.join("; "), remedy)
     } else if let Some(untested) = ids(edges, |edge| edge.transcoding.is_some() && edge.encoder_test.is_none()) {
-        skipped("encoder", format!("no result from {untested}, which has just started or runs an older version"))
+        skipped("encoder", format!("no result from {untested}, which has just started"))
     } else if working.is_empty() {
         ok("encoder", "no edge needs one")
     } else {
@@ -130,13 +116,10 @@ fn transcoding(edges: &[&Service]) -> Finding {
 }
 
 fn srt(edges: &[&Service]) -> Finding {
-    if edges.iter().any(|edge| edge.has_srt_passphrase.is_none()) {
-        return skipped("srt", "needs a newer control-api");
-    }
-    let Some(lacking) = ids(edges, |edge| edge.has_srt_passphrase == Some(false)) else {
+    let Some(lacking) = ids(edges, |edge| !edge.has_srt_passphrase) else {
         return ok("srt", "all edges have EDGE_SRT_PASSPHRASE");
     };
-    if edges.iter().any(|edge| edge.has_srt_passphrase == Some(true)) {
+    if edges.iter().any(|edge| edge.has_srt_passphrase) {
         warn(
             "srt",
             format!("only some edges have EDGE_SRT_PASSPHRASE; its clients are refused at {lacking}"),

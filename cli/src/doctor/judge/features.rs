@@ -1,45 +1,42 @@
 //! Checks based on `GET /v1/diagnostics`: quotas, sealed values, webhooks, restreams and sources.
 
 use super::{Finding, fail, ok, parts::NOT_SIGNED_IN, skipped, warn};
-use crate::doctor::facts::{Diagnostics, Facts};
+use crate::doctor::facts::Facts;
+use proto::api::Diagnostics;
 
 /// A webhook event that waits longer has failed several attempts.
 const WEBHOOK_DELAY_WARN_SECONDS: u64 = 900;
-/// The API field and setting of each quota that open registration calls for. Viewers and traffic are not checked.
-const QUOTAS: [(&str, &str); 5] = [
-    ("stored_bytes", "QUOTA_STORAGE_GB"),
-    ("live_streams", "QUOTA_LIVE_STREAMS"),
-    ("ingest_kbps", "QUOTA_INGEST_KBPS"),
-    ("restreams", "QUOTA_RESTREAMS"),
-    ("transcoded_streams", "QUOTA_TRANSCODED_STREAMS"),
-];
 
 pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
     let reason = match &facts.diagnostics {
         Some(Ok(report)) => {
-            return [quotas(report), seals(report), webhooks(report), restreams(report)]
-                .into_iter()
-                .chain(sources(report))
-                .collect();
+            return vec![quotas(report), seals(report), webhooks(report), restreams(report), sources(report)];
         }
         Some(Err(why)) => why,
         None => NOT_SIGNED_IN,
     };
-    ["quotas", "seals", "webhooks", "restreams"].map(|check| skipped(check, reason)).into()
+    ["quotas", "seals", "webhooks", "restreams", "sources"].map(|check| skipped(check, reason)).into()
 }
 
 fn quotas(report: &Diagnostics) -> Finding {
     if !report.registration_open {
         return ok("quotas", "registration is closed");
     }
-    let unlimited = QUOTAS.iter().filter(|(field, _)| report.quotas.get(*field).is_none_or(Option::is_none));
-    let settings: Vec<_> = unlimited.map(|(_, setting)| *setting).collect();
+    // Open registration calls for these. Viewers and traffic are not checked.
+    let checked = [
+        (report.quotas.stored_bytes, "QUOTA_STORAGE_GB"),
+        (report.quotas.live_streams, "QUOTA_LIVE_STREAMS"),
+        (report.quotas.ingest_kbps, "QUOTA_INGEST_KBPS"),
+        (report.quotas.restreams, "QUOTA_RESTREAMS"),
+        (report.quotas.transcoded_streams, "QUOTA_TRANSCODED_STREAMS"),
+    ];
+    let settings: Vec<_> = checked.iter().filter(|(limit, _)| limit.is_none()).map(|(_, setting)| *setting).collect();
     if settings.is_empty() {
         return ok("quotas", "registration is open, and all quotas are set");
     }
     warn(
         "quotas",
-        format!("anyone can register, and {} of {} quotas are unlimited", settings.len(), QUOTAS.len()),
+        format!("anyone can register, and {} of {} quotas are unlimited", settings.len(), checked.len()),
         format!("set {}, or REGISTRATION=closed", settings.join(", ")),
     )
 }
@@ -65,7 +62,7 @@ fn webhooks(report: &Diagnostics) -> Finding {
     if webhooks.total == 0 {
         return ok("webhooks", "none configured");
     }
-    let delay = webhooks.oldest_pending_seconds.unwrap_or_default();
+    let delay = webhooks.oldest_pending_seconds;
     let reason = format!("{} configured, {} failing, {} disabled", webhooks.total, webhooks.failing, webhooks.disabled);
     if webhooks.failing == 0 && webhooks.disabled == 0 && delay <= WEBHOOK_DELAY_WARN_SECONDS {
         return ok("webhooks", reason);
@@ -89,10 +86,9 @@ fn restreams(report: &Diagnostics) -> Finding {
     }
 }
 
-/// A control-api of version 0.3 does not count them.
-fn sources(report: &Diagnostics) -> Option<Finding> {
-    Some(match report.sources_failing? {
+fn sources(report: &Diagnostics) -> Finding {
+    match report.sources_failing {
         0 => ok("sources", "none failing"),
         failing => warn("sources", format!("{failing} failing"), "`keystone status` names them, and the causes"),
-    })
+    }
 }

@@ -1,16 +1,13 @@
 //! The recording store and the spools, as the edges report them.
 
 use super::{Finding, fail, ok, parts::NOT_SIGNED_IN, skipped, warn};
-use crate::doctor::{
-    facts::{EdgeStorage, Facts, Storage},
-    gather::UNPROBED,
-};
-use proto::api::{DiskForecast, StorageAdvice};
+use crate::doctor::facts::Facts;
+use proto::api::{DiskForecast, EdgeStorage, RecordingStorage, StorageAdvice};
 
 const CHECK: &str = "recordings";
 
 pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
-    let Storage { edges, disk, expiry_paused } = match &facts.storage {
+    let RecordingStorage { edges, disk, expiry_paused } = match &facts.storage {
         Some(Ok(storage)) => storage,
         Some(Err(why)) => return vec![skipped(CHECK, why)],
         None => return vec![skipped(CHECK, NOT_SIGNED_IN)],
@@ -23,7 +20,7 @@ pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
     let coverage = format!("{} of {} edges", edges.len(), running.max(edges.len()));
     if edges.len() < running.max(1) {
         let reason = format!("only {coverage} report a recording store");
-        findings.push(warn(CHECK, reason, "set RECORDINGS_URL on every edge, and upgrade older edges"));
+        findings.push(warn(CHECK, reason, "set RECORDINGS_URL on every edge"));
     }
     if findings.is_empty() {
         findings.push(ok(CHECK, format!("a segment was written and read on {coverage}")));
@@ -37,11 +34,10 @@ pub(super) fn judge(facts: &Facts) -> Vec<Finding> {
 }
 
 fn problem(report: &EdgeStorage) -> Option<Finding> {
-    if report.problem.as_deref() == Some(UNPROBED) {
+    if report.problem.is_none() && !report.probed {
         let reason = format!("{} could not be asked to write and read a segment", report.edge);
         return Some(warn(CHECK, reason, "check that control-api reaches the edge's address"));
     }
-    let StorageAdvice { reason, remedy, is_failure } =
-        StorageAdvice::of(&report.edge, report.problem.as_deref(), report.segments_waiting)?;
+    let StorageAdvice { reason, remedy, is_failure } = StorageAdvice::of(report)?;
     Some(if is_failure { fail(CHECK, reason, remedy) } else { warn(CHECK, reason, remedy) })
 }

@@ -1,9 +1,12 @@
 use super::*;
 use crate::doctor::{
-    facts::{Certificate, Diagnostics, EdgeStorage, Node, Path, Port, Postgres, Redis, Service, Storage, Visit},
+    facts::{Certificate, Node, Path, Port, Postgres, Redis, Service, Visit},
     hook_lines,
 };
-use proto::api::{ClientConnection, Integrations, MailCheck, SsoCheck};
+use proto::api::{
+    ClientConnection, Diagnostics, EdgeStorage, Integrations, MailCheck, Quotas, RecordingStorage, SsoCheck,
+    StorageProblem,
+};
 
 const STRONG: [&str; 4] = [
     "f3a9c1d5e7b80246f3a9c1d5e7b80246aa",
@@ -16,12 +19,12 @@ fn service(kind: &'static str, id: &str) -> Service {
     Service {
         kind,
         id: id.to_owned(),
-        version: "0.3.0".to_owned(),
+        version: "1.0.0".to_owned(),
         answers: vec![("/healthz", Ok(200)), ("/readyz", Ok(200)), ("/metrics", Ok(200))],
         url: format!("http://{id}:8082"),
         receive_buffer_bytes: Some(4_194_304),
         has_ffmpeg: Some(true),
-        has_srt_passphrase: Some(true),
+        has_srt_passphrase: true,
         ..Service::default()
     }
 }
@@ -30,6 +33,14 @@ fn direct_visit() -> Visit {
     let origin = "https://media.example".to_owned();
     let seen = ClientConnection { address: [10, 0, 0, 7].into(), untrusted_proxy: false, site_url: origin.clone() };
     Visit { origin, seen, is_own_address: true }
+}
+
+fn edge_storage() -> EdgeStorage {
+    EdgeStorage { edge: "e1".parse().unwrap(), problem: None, segments_waiting: 0, free_bytes: 0, probed: true }
+}
+
+fn storage(edges: Vec<EdgeStorage>) -> RecordingStorage {
+    RecordingStorage { edges, disk: None, expiry_paused: None }
 }
 
 /// A healthy cluster.
@@ -91,7 +102,7 @@ fn well() -> Facts {
         congestion: Some(Ok("bbr".to_owned())),
         on_server: true,
         recordings_enabled: true,
-        storage: Some(Ok(Storage { edges: vec![EdgeStorage::default(); 2], ..Storage::default() })),
+        storage: Some(Ok(storage(vec![edge_storage(); 2]))),
         diagnostics: Some(Ok(Diagnostics::default())),
         integrations: Some(Ok(Integrations::default())),
         visit: Some(Ok(direct_visit())),
@@ -145,7 +156,7 @@ fn each_fault_is_found_by_its_check_with_a_remedy() {
             report(f).webhooks.disabled = 1;
         }),
         ("problems", Verdict::Warn, |f| f.problems = Some(Ok(vec![proto::api::ClusterProblem::default()]))),
-        ("sources", Verdict::Warn, |f| report(f).sources_failing = Some(2)),
+        ("sources", Verdict::Warn, |f| report(f).sources_failing = 2),
         ("restreams", Verdict::Warn, |f| {
             report(f).restreams.total = 2;
             report(f).restreams.failing = 1;
@@ -214,7 +225,7 @@ fn a_bad_certificate_is_one_failure_with_its_own_remedy() {
 
 #[test]
 fn edge_and_node_findings_name_their_cause() {
-    let cases: [(&str, Verdict, &str, Damage); 21] = [
+    let cases: [(&str, Verdict, &str, Damage); 16] = [
         ("transcoding", Verdict::Ok, "off on all edges", |f| edge(f).transcoding = None),
         ("transcoding", Verdict::Ok, "0.6 of 2.0 cores", |f| edge(f).transcoding = Some((600, 2_000))),
         ("transcoding", Verdict::Warn, "1.9 of 2.0 cores", |f| edge(f).transcoding = Some((1_900, 2_000))),
@@ -222,7 +233,6 @@ fn edge_and_node_findings_name_their_cause() {
             edge(f).unreachable_edges.push("e1".into())
         }),
         ("hls", Verdict::Ok, "Low-Latency", |f| edge(f).unreachable_edges.push("stopped".into())),
-        ("whep", Verdict::Warn, "is ahead of e2", |f| edge(f).version = "0.2.0 (3bc687b3)".into()),
         ("buffers", Verdict::Warn, "on e2:", |f| edge(f).receive_buffer_bytes = Some(212_992)),
         ("ffmpeg", Verdict::Warn, "no ffmpeg on e2:", |f| edge(f).has_ffmpeg = Some(false)),
         ("encoder", Verdict::Ok, "test frame on every edge that transcodes: h264_nvenc", |f| {
@@ -236,10 +246,9 @@ fn edge_and_node_findings_name_their_cause() {
         ("ffmpeg", Verdict::Skipped, "metrics", |f| edge(f).has_ffmpeg = None),
         ("srt", Verdict::Ok, "all edges", |_| ()),
         ("srt", Verdict::Ok, "no edge", |f| {
-            f.services.iter_mut().flatten().flatten().for_each(|service| service.has_srt_passphrase = Some(false));
+            f.services.iter_mut().flatten().flatten().for_each(|service| service.has_srt_passphrase = false);
         }),
-        ("srt", Verdict::Warn, "refused at e2", |f| edge(f).has_srt_passphrase = Some(false)),
-        ("srt", Verdict::Skipped, "newer control-api", |f| edge(f).has_srt_passphrase = None),
+        ("srt", Verdict::Warn, "refused at e2", |f| edge(f).has_srt_passphrase = false),
         ("srs-version", Verdict::Warn, "built-in media node", |f| node(f).version = "built-in".into()),
         ("srs-version", Verdict::Warn, "srs-0 runs 5.0.213: SRS 5 has reached its end of life", |f| {
             node(f).version = "5.0.213".into();
@@ -273,7 +282,7 @@ fn login_alone_checks_reported_settings_and_skips_the_rest() {
     let mut facts =
         Facts { diagnostics: Some(Ok(Diagnostics::default())), services: well().services, ..Facts::default() };
     facts.services.iter_mut().flatten().flatten().for_each(|service| service.answers.clear());
-    report(&mut facts).settings = Some([("EDGE_BASE_URL".to_owned(), "https://media.example".to_owned())].into());
+    report(&mut facts).settings = [("EDGE_BASE_URL".to_owned(), "https://media.example".to_owned())].into();
     assert_eq!(["urls", "cors"].map(|check| finding_of(&facts, check).verdict), [Verdict::Ok; 2]);
     let unknown = ["candidate", "services", "disk", "secrets"];
     assert_eq!(unknown.map(|check| finding_of(&facts, check).verdict), [Verdict::Skipped; 4]);
@@ -308,11 +317,11 @@ fn a_joining_node_is_asked_for_its_ports_only_after_a_failed_check() {
 fn open_registration_names_the_missing_quotas() {
     let mut facts = well();
     report(&mut facts).registration_open = true;
-    report(&mut facts).quotas = ["stored_bytes", "live_streams", "ingest_kbps", "transcoded_streams"]
-        .map(|name| (name.to_owned(), Some(1)))
-        .into();
+    let one = Some(1);
+    report(&mut facts).quotas =
+        Quotas { stored_bytes: one, live_streams: one, ingest_kbps: one, transcoded_streams: one, ..Quotas::default() };
     assert_eq!(finding_of(&facts, "quotas").remedy, "set QUOTA_RESTREAMS, or REGISTRATION=closed");
-    report(&mut facts).quotas.insert("restreams".to_owned(), Some(0));
+    report(&mut facts).quotas.restreams = Some(0);
     assert_eq!(finding_of(&facts, "quotas").verdict, Verdict::Ok);
 }
 
@@ -328,31 +337,36 @@ fn the_newest_migration_is_the_one_in_the_tree() {
 #[test]
 fn storage_problems_name_their_remedy() {
     for (problem, segments_waiting, verdict, remedy) in [
-        (Some("store_unavailable"), 9, Verdict::Fail, "credentials"),
-        (Some("store_not_shared"), 0, Verdict::Fail, "same bucket"),
-        (Some("spool_unwritable"), 0, Verdict::Fail, "RECORDINGS_SPOOL"),
-        (Some("disk_full"), 0, Verdict::Fail, "free up"),
-        (Some("from_a_newer_edge"), 0, Verdict::Fail, "log"),
-        (Some("delete_denied"), 0, Verdict::Fail, "permission"),
+        (Some(StorageProblem::StoreUnavailable), 9, Verdict::Fail, "credentials"),
+        (Some(StorageProblem::StoreNotShared), 0, Verdict::Fail, "same bucket"),
+        (Some(StorageProblem::SpoolUnwritable), 0, Verdict::Fail, "RECORDINGS_SPOOL"),
+        (Some(StorageProblem::DiskFull), 0, Verdict::Fail, "free up"),
+        (Some(StorageProblem::DeleteDenied), 0, Verdict::Fail, "permission"),
         (None, 1_000, Verdict::Warn, "bandwidth"),
         // Only one of the two edges reports.
         (None, 0, Verdict::Warn, "every edge"),
     ] {
-        let edge = EdgeStorage { edge: "e1".to_owned(), problem: problem.map(str::to_owned), segments_waiting };
-        let found = finding_of(
-            &Facts { storage: Some(Ok(Storage { edges: vec![edge], ..Storage::default() })), ..well() },
-            "recordings",
-        );
+        let edge = EdgeStorage { problem, segments_waiting, ..edge_storage() };
+        let found = finding_of(&Facts { storage: Some(Ok(storage(vec![edge]))), ..well() }, "recordings");
         assert!(found.verdict == verdict && found.remedy.contains(remedy), "{found:?}");
     }
+}
+
+#[test]
+fn an_edge_that_was_not_probed_is_a_warning() {
+    let edges = vec![edge_storage(), EdgeStorage { probed: false, ..edge_storage() }];
+    let found = finding_of(&Facts { storage: Some(Ok(storage(edges))), ..well() }, "recordings");
+    assert!(found.verdict == Verdict::Warn && found.reason.contains("could not be asked"), "{found:?}");
 }
 
 #[test]
 fn a_disk_that_fills_within_a_week_is_a_warning() {
     for (days_until_full, verdict) in [(Some(6), Verdict::Warn), (Some(7), Verdict::Ok), (None, Verdict::Ok)] {
         let disk = Some(proto::api::DiskForecast { days_held: 20, days_until_full });
-        let found =
-            finding_of(&Facts { storage: Some(Ok(Storage { disk, ..Storage::default() })), ..well() }, "retention");
+        let found = finding_of(
+            &Facts { storage: Some(Ok(RecordingStorage { disk, ..storage(Vec::new()) })), ..well() },
+            "retention",
+        );
         assert!(found.verdict == verdict && found.reason.contains("has room for 20 days"), "{found:?}");
     }
 }

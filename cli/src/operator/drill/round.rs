@@ -6,13 +6,7 @@ use super::{
     report::{Measurement, Move, Report, Row, describe},
     viewer::Viewer,
 };
-use crate::{
-    cli::Drill,
-    operator::{
-        client::ApiClient,
-        view::{View, field},
-    },
-};
+use crate::{cli::Drill, operator::client::ApiClient};
 use anyhow::{Context as _, ensure};
 use futures_util::future::join_all;
 use proto::{
@@ -21,6 +15,7 @@ use proto::{
     fleet::{EdgeInfo, EdgeState},
     session::{Role, Session},
 };
+use serde::de::DeserializeOwned;
 use serde_json::json;
 use std::{
     collections::BTreeSet,
@@ -126,7 +121,7 @@ impl<'a> Round<'a> {
         if self.stream.feed.is_none() {
             self.stream.feed = Some(self.stream.connect(self.args).await?);
         }
-        let has_video = |health: View<'_, StreamHealth>| field!(health.video).is_present().then_some(());
+        let has_video = |health: &StreamHealth| health.video.is_some().then_some(());
         self.poll("/health", "the stream did not go live", has_video).await?;
         let TestStream { created, started, .. } = &*self.stream;
         self.viewers.push(Viewer::hls(&created.playback.hls, self.stream.token(), *started).await?);
@@ -170,7 +165,7 @@ impl<'a> Round<'a> {
                 let mut viewer = viewer?;
                 if viewer.error().is_none() {
                     // Behind one media address, this need not be the edge that answered the offer.
-                    let is_own = |session: View<'_, Session>| field!(session.id).as_str() == viewer.session.as_deref();
+                    let is_own = |session: &Session| Some(session.id.to_string()) == viewer.session;
                     viewer.edge = Some(self.edge_of("a viewer's edge did not report it", is_own).await?);
                 }
                 if viewer.edge.as_ref().is_some_and(|edge| missing.remove(edge)) || viewer.error().is_some() {
@@ -193,8 +188,7 @@ impl<'a> Round<'a> {
     }
 
     async fn change_edge(&mut self, edges: usize) -> anyhow::Result<()> {
-        let from =
-            self.edge_of("the publisher was not listed", |session| field!(session.role).is(Role::Publish)).await?;
+        let from = self.edge_of("the publisher was not listed", |session| session.role == Role::Publish).await?;
         let (attempts, why) = match edges {
             1 => (1, "only one is ready"),
             _ => (TAKEOVERS_MAX, "all feeds reached the same one (see --backup-rtmp)"),
@@ -213,25 +207,22 @@ impl<'a> Round<'a> {
 
     /// Connects a twin, and freezes the active feed. Returns the twin's edge.
     async fn take_over(&mut self) -> anyhow::Result<String> {
-        let is_vacant = |health: View<'_, StreamHealth>| (!field!(health.standby).is_present()).then_some(());
+        let is_vacant = |health: &StreamHealth| health.standby.is_none().then_some(());
         self.poll("/health", "the previous standby did not leave", is_vacant).await?;
         let twin = self.stream.connect(self.args).await?;
-        let twin_id = |health: View<'_, StreamHealth>| {
-            field!(health.standby?.session).get().filter(|_| field!(health.standby?.twin).is(true))
-        };
+        let twin_id =
+            |health: &StreamHealth| health.standby.filter(|standby| standby.twin).map(|standby| standby.session);
         let id = self.poll("/health", "the second feed was not recognized as a twin", twin_id).await?;
         let _frozen = self.stream.feed.replace(twin).inspect(Feed::freeze);
-        self.edge_of("the second feed did not take over", |session| field!(session.id).is(id)).await
+        self.edge_of("the second feed did not take over", |session| session.id == id).await
     }
 
     async fn change_node(&mut self) -> anyhow::Result<()> {
-        let node = |route: View<'_, Route>| field!(route.placement?.node).as_str().map(str::to_owned);
+        let node = |route: &Route| route.placement.as_ref().map(|placement| placement.node.to_string());
         let from = self.poll("/route", "the stream got no node", node).await?;
         self.client.post(&format!("/v1/drills/{}:move", self.stream.id()), &json!({})).await?;
         let to = self
-            .poll("/route", "no other node took the stream", |route: View<'_, Route>| {
-                node(route).filter(|to| *to != from)
-            })
+            .poll("/route", "no other node took the stream", |route: &Route| node(route).filter(|to| *to != from))
             .await?;
         self.report.moves.push(Move { step: "node", from, to });
         Ok(())
@@ -258,38 +249,36 @@ impl<'a> Round<'a> {
     }
 
     async fn ready_edges(&mut self) -> anyhow::Result<BTreeSet<String>> {
-        let (edges, _) = self.client.all("/v1/edges", ITEMS_MAX).await?;
-        let ready = View::<EdgeInfo>::each(&edges).filter(|edge| field!(edge.state).is(EdgeState::Ready));
-        Ok(ready.map(|edge| field!(edge.id).text()).collect())
+        let edges = self.client.list::<EdgeInfo>("/v1/edges", ITEMS_MAX).await?.items;
+        Ok(edges.iter().filter(|edge| edge.state == EdgeState::Ready).map(|edge| edge.id.to_string()).collect())
     }
 
     /// Counts the nodes that take new streams.
     async fn count_open_nodes(&mut self) -> anyhow::Result<usize> {
-        let (nodes, _) = self.client.all("/v1/nodes", ITEMS_MAX).await?;
-        let up = View::<Node>::each(&nodes).filter(|node| field!(node.state).as_str() == Some("up"));
-        Ok(up.filter(|node| !field!(node.cordoned).is(true) && !field!(node.draining).is(true)).count())
+        let nodes = self.client.list::<Node>("/v1/nodes", ITEMS_MAX).await?.items;
+        Ok(nodes.iter().filter(|node| node.state == "up" && !node.cordoned && !node.draining).count())
     }
 
     /// Waits until such a session is listed, and returns its edge.
-    async fn edge_of(&mut self, failure: &str, wanted: impl Fn(View<'_, Session>) -> bool) -> anyhow::Result<String> {
-        let edge = |page: View<'_, Page<Session>>| {
-            let session = field!(page.items).items().find(|session| wanted(*session))?;
-            field!(session.edge).as_str().map(str::to_owned)
+    async fn edge_of(&mut self, failure: &str, wanted: impl Fn(&Session) -> bool) -> anyhow::Result<String> {
+        let edge = |page: &Page<Session>| {
+            let session = page.items.iter().find(|session| wanted(session))?;
+            session.edge.as_ref().map(ToString::to_string)
         };
         self.poll("/sessions?limit=200", failure, edge).await
     }
 
     /// Requests a resource of the stream until `read` finds something in it.
-    async fn poll<R, T>(
+    async fn poll<R: DeserializeOwned, T>(
         &mut self,
         resource: &str,
         failure: &str,
-        read: impl Fn(View<'_, R>) -> Option<T>,
+        read: impl Fn(&R) -> Option<T>,
     ) -> anyhow::Result<T> {
         let deadline = Instant::now() + CHANGE_TIMEOUT;
         loop {
-            let response = self.client.get(&self.stream.path(resource)).await?;
-            if let Some(found) = read(View::new(&response)) {
+            let response = self.client.read(&self.stream.path(resource)).await?;
+            if let Some(found) = read(&response) {
                 return Ok(found);
             }
             ensure!(Instant::now() < deadline, "{failure} within {} s", CHANGE_TIMEOUT.as_secs());

@@ -1,86 +1,67 @@
 //! Makes the requests of `keystone status`, and keeps the error of each part that fails.
 
-use super::{Part, SESSIONS_MAX, STREAMS_SHOWN, Snapshot, is_forbidden, streams};
+use super::{Part, SESSIONS_MAX, STREAMS_SHOWN, Snapshot, items, streams};
 use crate::operator::{
     client::{ApiClient, ClientError},
-    health,
-    read::typed,
-    view::{View, field},
+    health::{self, Report},
+    read::cell,
 };
-use proto::api::{self, ClusterProblem, Page, RecordingStorage};
-use reqwest::StatusCode;
-use serde_json::{Value, json};
+use proto::api::{self, ClusterProblem, Page, SessionRead};
 use std::collections::BTreeMap;
 
 impl Snapshot {
-    /// Fetches all sections sequentially.
-    pub(crate) async fn fetch(client: &mut ApiClient) -> Self {
-        let list = |result: Result<(Vec<Value>, bool), ClientError>| result.map(|(items, _)| items);
-        let nodes = list(client.all("/v1/nodes", SESSIONS_MAX).await);
-        let edges = list(client.all("/v1/edges", SESSIONS_MAX).await);
-        let controls = list(client.all("/v1/controls", SESSIONS_MAX).await);
-        let (sessions, more) = match client.all("/v1/sessions?limit=200", SESSIONS_MAX).await {
-            Ok((items, more)) => (Ok(items), more),
-            Err(error) => (Err(error), false),
-        };
-        let health = stream_health(client, sessions.as_deref().unwrap_or_default()).await;
-        let report = client.get("/v1/recordings/storage").await;
-        let expiry_pause = report
-            .as_ref()
-            .ok()
-            .map(View::<RecordingStorage>::new)
-            .and_then(|report| field!(report.expiry_paused?).get());
-        let storage: Part = report.map(|report| {
-            let report = View::<RecordingStorage>::new(&report);
-            field!(report.edges).items().map(|edge| edge.json().clone()).collect()
-        });
-        let titles = titles(client, sessions.as_deref().unwrap_or_default()).await;
+    /// Fetches all sections sequentially. Fails only for a server of another minor version.
+    pub(crate) async fn fetch(client: &mut ApiClient) -> Result<Self, ClientError> {
+        let nodes = part(client.list("/v1/nodes", SESSIONS_MAX).await)?;
+        let edges = part(client.list("/v1/edges", SESSIONS_MAX).await)?;
+        let controls = part(client.list("/v1/controls", SESSIONS_MAX).await)?;
+        let sessions = part(client.list("/v1/sessions?limit=200", SESSIONS_MAX).await)?;
+        let health = stream_health(client, items(&sessions)).await?;
+        let storage = part(client.read("/v1/recordings/storage").await)?;
+        let titles = titles(client, items(&sessions)).await?;
         // A slow store can stretch these requests to many seconds, so those that decide the verdict come last.
-        let listed = listed_problems(client.get("/v1/problems").await);
-        let totals = client.get("/v1/cluster").await.ok().and_then(|totals| serde_json::from_value(totals).ok());
-        Self { totals, listed, titles, nodes, edges, controls, sessions, storage, expiry_pause, more, health }
+        let listed = part(client.read::<Page<ClusterProblem>>("/v1/problems").await)?.map(|page| page.items);
+        let totals = part(client.read("/v1/cluster").await)?.ok();
+        Ok(Self { totals, listed, titles, nodes, edges, controls, sessions, storage, health })
     }
 }
 
-pub(super) fn listed_problems(
-    response: Result<Value, ClientError>,
-) -> Result<Option<Vec<ClusterProblem>>, ClientError> {
-    match response {
-        Ok(page) => Ok(Some(typed::<Page<ClusterProblem>>(&page)?.items)),
-        Err(ClientError::Refused { status: StatusCode::NOT_FOUND, .. }) => Ok(None),
-        Err(error) if is_forbidden(&error) => Ok(None),
-        Err(error) => Err(error),
+/// Separates the error that ends the command from those that it shows in place of a part.
+fn part<T>(result: Result<T, ClientError>) -> Result<Part<T>, ClientError> {
+    match result {
+        Err(error @ ClientError::OtherVersion { .. }) => Err(error),
+        result => Ok(result),
     }
 }
 
-async fn titles(client: &mut ApiClient, sessions: &[Value]) -> BTreeMap<String, String> {
+async fn titles(client: &mut ApiClient, sessions: &[SessionRead]) -> Result<BTreeMap<String, String>, ClientError> {
     let mut titles = BTreeMap::new();
     for id in streams(sessions).into_keys().take(STREAMS_SHOWN) {
-        match client.get(&format!("/v1/streams/{id}")).await {
-            Ok(stream) => {
-                let stream = View::<api::Stream>::new(&stream);
-                titles.insert(id, field!(stream.title).text());
-            }
+        match part(client.read::<api::Stream>(&format!("/v1/streams/{id}")).await)? {
+            Ok(stream) => drop(titles.insert(id, cell(&stream.title))),
             Err(ClientError::Refused { code, .. }) if code == "stream-not-found" => {}
             // The column of health names the cause.
             Err(_) => break,
         }
     }
-    titles
+    Ok(titles)
 }
 
-async fn stream_health(client: &mut ApiClient, sessions: &[Value]) -> BTreeMap<String, Value> {
+async fn stream_health(
+    client: &mut ApiClient,
+    sessions: &[SessionRead],
+) -> Result<BTreeMap<String, Part<Report>>, ClientError> {
     let mut reports = BTreeMap::new();
     for id in streams(sessions).into_keys().take(STREAMS_SHOWN) {
-        match health::fetch(client, &id).await {
-            Ok(report) => drop(reports.insert(id, report)),
+        match part(health::fetch(client, &id).await)? {
+            Ok(report) => drop(reports.insert(id, Ok(report))),
             Err(ClientError::Refused { code, .. }) if code == "stream-not-found" => {}
-            // An outage, a missing scope or an older control-api: the other requests would fail too.
+            // An outage or a missing scope: the other requests would fail too.
             Err(error) => {
-                reports.insert(id, json!({ "status": "unavailable", "error": error.to_string() }));
+                reports.insert(id, Err(error));
                 break;
             }
         }
     }
-    reports
+    Ok(reports)
 }

@@ -64,7 +64,7 @@ async fn signs_in(up: &Up, stream: &str) {
 pub(crate) async fn commands(up: &Up, stream: &StreamId, viewer: SessionHandle) {
     signs_in(up, stream.as_str()).await;
     let id = stream.as_str();
-    let seen = eventually("the status is whole", async || {
+    let seen = eventually("the status is OK", async || {
         let (code, out, _) = keystone(up, &["status", "--json"]).await;
         let seen: Value = serde_json::from_str(&out).unwrap();
         let streams = seen["streams"].as_array()?;
@@ -75,7 +75,7 @@ pub(crate) async fn commands(up: &Up, stream: &StreamId, viewer: SessionHandle) 
         assert_eq!(seen[part].as_array().unwrap().len(), 2, "{part}: {seen}");
     }
     let (code, table, _) = keystone(up, &["status"]).await;
-    assert_eq!(code, 0);
+    assert_eq!(code, 0, "{table}");
     for line in ["nodes: 2", "edges: 2", "controls: 2", "streams: 1", "sessions: 2"] {
         assert!(table.lines().any(|shown| shown == line), "{line}: {table}");
     }

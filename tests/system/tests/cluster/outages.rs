@@ -127,7 +127,8 @@ async fn status_and_doctor_fail_when_redis_refuses() {
     assert_eq!(redis(&up, &acl).await, "OK");
     assert_eq!(doctor("events").await[0]["verdict"], "ok");
     assert_eq!(redis(&up, "ACL LOG").await, "", "the manual's ACL suffices");
-    assert_eq!(keystone(&up, &["status"]).await.0, 0);
+    let (code, said, _) = keystone(&up, &["status"]).await;
+    assert_eq!(code, 0, "{said}");
 
     assert_eq!(redis(&up, "ACL SETUSER default resetchannels").await, "OK");
     let events = doctor("events").await.remove(0);
