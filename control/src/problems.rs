@@ -4,7 +4,7 @@ use crate::{
     config::Config,
     domain::{
         notice,
-        problems::{not_recording, of_storage, source_failed, traffic_short},
+        problems::{not_recording, of_storage, restream_failed, source_failed, traffic_short},
     },
     error::ApiError,
     ports::Ports,
@@ -23,7 +23,7 @@ use proto::{
     node::NodeState,
 };
 
-/// The most streams or accounts that are listed for each kind of problem.
+/// The most streams, webhooks or accounts that are listed for each kind of problem.
 const STREAMS_MAX: i64 = 5_000;
 
 /// What the stores refuse. It is known without either of them.
@@ -75,6 +75,8 @@ pub async fn all(ports: &Ports, config: &Config) -> Result<Vec<ClusterProblem>, 
     found.extend(store::lost_standbys(pg, STREAMS_MAX).await?);
     found.extend(store::unrecorded(pg, STREAMS_MAX).await?.into_iter().map(not_recording));
     found.extend(sources::failing(pg, STREAMS_MAX).await?.0.into_iter().map(source_failed));
+    found.extend(store::failing_restreams(pg, STREAMS_MAX).await?.into_iter().map(restream_failed));
+    found.extend(store::failing_webhooks(pg, STREAMS_MAX).await?);
     let shortages = account_limits::shortages(pg, STREAMS_MAX).await?;
     found.extend(shortages.iter().map(|short| traffic_short(short.id, &short.handle, short.traffic)));
     Ok(found)

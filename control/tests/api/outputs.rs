@@ -5,7 +5,10 @@ use super::{
     helpers::{Control, JWT_SECRET, until},
     media::Scene,
 };
-use proto::{api::Output, internal::OutputWork};
+use proto::{
+    api::{ClusterProblem, Output, Page},
+    internal::OutputWork,
+};
 use serde_json::{Value, json};
 
 const URL: &str = "rtmps://live.example.com/app";
@@ -95,6 +98,46 @@ async fn edges_are_given_the_outputs_of_live_streams_with_their_keys() {
     assert!(!off.enabled);
     control.delete(&one, owner).await.is(204);
     control.delete(&one, owner).await.is_problem(404, "output-not-found");
+    scene.stop().await;
+}
+
+#[actix_web::test]
+async fn a_failing_restream_is_a_problem_until_it_sends_or_stops() {
+    let scene = Scene::start("public").await;
+    let control = scene.control();
+    let owner = Some(&scene.owner);
+    let admin = control.admin("admin").await;
+    let edge = Edge::named("edge-2");
+    let made: Output = control.post(&scene.path("/outputs"), owner, output(URL, "a-secret")).await.is(201).read();
+    scene.live("pub").await;
+    until("the edge has it", async || work(control, &edge, json!([])).await.pop()).await;
+    let problems = async || {
+        let listed: Page<ClusterProblem> = control.get("/v1/problems", Some(&admin)).await.is(200).read();
+        Vec::from_iter(listed.items.into_iter().filter(|problem| problem.code == "restream_failed"))
+    };
+    let problems_after = async |state: &str| {
+        let error = (state == "failed").then_some("no luck");
+        work(control, &edge, json!([{ "id": made.id, "state": state, "kbps": 0, "error": error }])).await;
+        problems().await
+    };
+    assert_eq!(problems_after("connecting").await, []);
+    let failed = problems_after("failed").await;
+    let [problem] = &failed[..] else { panic!("{failed:?}") };
+    assert_eq!(problem.subject, made.id.to_string());
+    assert_eq!(problem.stream.as_ref(), Some(&scene.stream));
+    assert_eq!(
+        problem.detail,
+        format!(r#"the restream "Elsewhere" of "A stream" ({}) is failing: no luck"#, scene.stream)
+    );
+
+    assert_eq!(problems_after("connecting").await, failed, "a retry does not end it");
+    let retrying: Page<Output> = control.get(&scene.path("/outputs"), owner).await.is(200).read();
+    assert_eq!(retrying.items[0].error, None, "only the state `failed` shows an error");
+    assert_eq!(problems_after("live").await, []);
+
+    assert_eq!(problems_after("failed").await, failed);
+    control.patch(&scene.path(&format!("/outputs/{}", made.id)), owner, json!({ "enabled": false })).await.is(200);
+    assert_eq!(problems().await, []);
     scene.stop().await;
 }
 

@@ -47,7 +47,8 @@ pub const OUTPUTS: Kind = Kind {
         "s.enabled AND NOT (SELECT rehearsal FROM streams WHERE id = s.stream_id) AND (EXISTS (SELECT 1 FROM claims WHERE stream_id = s.stream_id AND state = 'live')
         OR s.edge = $1 AND EXISTS (SELECT 1 FROM broadcasts WHERE stream_id = s.stream_id AND reconnect_until > now()))",
     facts: "NULL AS zone, c.edge AS avoid, greatest(s.lease_until, s.created_at, c.since) AS since",
-    set: "state = CASE WHEN edge = $1 AND lease_until > now() THEN state ELSE 'connecting' END",
+    set: "state = CASE WHEN edge = $1 AND lease_until > now() THEN state ELSE 'connecting' END,
+        error = CASE WHEN edge = $1 AND lease_until > now() THEN error END",
     able: "true",
 };
 

@@ -14,8 +14,8 @@ const COLUMNS: &str = "id, name, url, enabled, latency_ms, created_at, kbps, err
 
 fn output(row: &Row) -> StoreResult<Output> {
     let state = column(row, "state")?;
-    let (kbps, error) =
-        if state == OutputState::Off { (0, None) } else { (column(row, "kbps")?, column(row, "error")?) };
+    let kbps = if state == OutputState::Off { 0 } else { column(row, "kbps")? };
+    let error = if state == OutputState::Failed { column(row, "error")? } else { None };
     read!(
         row,
         Output {
@@ -92,13 +92,15 @@ pub async fn delete(db: &impl Db, stream: &StreamId, id: Uuid) -> StoreResult<Op
     db.run(sql, &[stream, &id]).await?.first(|row| column(row, "name"))
 }
 
+/// An error stays stored while the edge reconnects, so that a restream that keeps failing is one lasting problem.
 pub async fn report(db: &impl Db, edge: &EdgeId, report: &OutputReport) -> StoreResult<()> {
     let state = match report.state {
         OutputState::Live => "live",
         OutputState::Failed => "failed",
         OutputState::Off | OutputState::Connecting => "connecting",
     };
-    let sql = "UPDATE outputs SET state = $3, kbps = $4, error = $5 WHERE id = $1 AND edge = $2";
+    let sql = "UPDATE outputs SET state = $3, kbps = $4, error = CASE WHEN $3 = 'connecting' THEN error ELSE $5 END
+               WHERE id = $1 AND edge = $2";
     db.run(sql, &[&report.id, edge, &state, &report.kbps, &report.error]).await.map(drop)
 }
 

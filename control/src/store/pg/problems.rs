@@ -1,7 +1,7 @@
-//! The faults of streams, and which problems have been reported.
+//! The faults of streams and webhooks, and which problems have been reported.
 
-use super::{Db, StoreResult, Transaction, column};
-use crate::domain::problems::{Unrecorded, standby_lost};
+use super::{Db, StoreResult, Transaction, column, webhooks::ACTIVE};
+use crate::domain::problems::{FailingRestream, Unrecorded, standby_lost, webhook_failed};
 use proto::api::{ClusterProblem, EventType};
 use serde_json::json;
 
@@ -9,6 +9,8 @@ use serde_json::json;
 const HANDOVER_SECONDS: u64 = 6;
 /// A lost standby stops being a problem after this long: the broadcast is then assumed to need only one encoder.
 const STANDBY_MISSED_HOURS: u64 = 24;
+/// A webhook is a problem for this long after a delivery was given up. Retries last as long, so a dead receiver stays one problem.
+const DELIVERY_MISSED_HOURS: u64 = 24;
 /// A problem is reported once it has lasted this long.
 const REPORT_AFTER_SECONDS: u64 = 30;
 /// An unreported problem is forgotten once every control-api has looked again without finding it.
@@ -56,6 +58,26 @@ pub async fn lost_standbys(db: &impl Db, rows_max: i64) -> StoreResult<Vec<Clust
                ORDER BY s.title, s.id LIMIT $2";
     let rows = db.run(sql, &[&STANDBY_MISSED_HOURS, &rows_max]).await?;
     rows.all(|row| Ok(standby_lost(column(row, "id")?, column(row, "title")?)))
+}
+
+/// The restreams that an edge is running, and whose last attempt failed.
+pub async fn failing_restreams(db: &impl Db, rows_max: i64) -> StoreResult<Vec<FailingRestream>> {
+    let sql =
+        "SELECT o.id, o.name, s.id AS stream, s.title, o.error FROM outputs o JOIN streams s ON s.id = o.stream_id
+               WHERE o.enabled AND o.lease_until > now() AND o.error IS NOT NULL ORDER BY s.title, o.id LIMIT $1";
+    db.run(sql, &[&rows_max]).await?.all(|row| read!(row, FailingRestream { id, name, stream, title, error }))
+}
+
+/// The active webhooks with a delivery that was recently given up, and has not been replayed.
+pub async fn failing_webhooks(db: &impl Db, rows_max: i64) -> StoreResult<Vec<ClusterProblem>> {
+    let sql = format!(
+        "SELECT w.id, u.handle FROM webhooks w LEFT JOIN users u ON u.id = w.owner_id, LATERAL (
+             SELECT 1 FROM deliveries WHERE webhook_id = w.id AND state = 'failed' AND tried_at > now() - $1 * interval '1 hour'
+             ORDER BY event DESC LIMIT 1) lost
+         WHERE {ACTIVE} ORDER BY w.created_at, w.id LIMIT $2"
+    );
+    let rows = db.run(&sql, &[&DELIVERY_MISSED_HOURS, &rows_max]).await?;
+    rows.all(|row| Ok(webhook_failed(column(row, "id")?, column::<Option<String>>(row, "handle")?.as_deref())))
 }
 
 #[derive(Debug)]

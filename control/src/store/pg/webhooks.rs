@@ -18,7 +18,8 @@ const COLUMNS: &str = "id, owner_id AS owner, url, events, enabled, created_at,
     (SELECT count(*) FROM deliveries WHERE webhook_id = webhooks.id AND state = 'failed') AS failed";
 
 /// Whether events are sent to the webhook `w`. Those of a disabled account wait until it is enabled again.
-const ACTIVE: &str = "w.enabled AND NOT EXISTS (SELECT 1 FROM users WHERE id = w.owner_id AND disabled_at IS NOT NULL)";
+pub(super) const ACTIVE: &str =
+    "w.enabled AND NOT EXISTS (SELECT 1 FROM users WHERE id = w.owner_id AND disabled_at IS NOT NULL)";
 
 fn webhook(row: &Row) -> StoreResult<Webhook> {
     let texts: Vec<String> = column(row, "events")?;

@@ -6,9 +6,13 @@ use crate::{
     media::Scene,
 };
 use control::store::pg::webhooks as store;
-use proto::{StreamId, api::EventType};
+use proto::{
+    StreamId,
+    api::{ClusterProblem, EventType, Page},
+};
 use reqwest::Method;
 use serde_json::json;
+use std::time::Duration;
 
 async fn emit_events(test: &Test, kind: &str, stream: &StreamId) {
     let data = json!({ "stream": stream });
@@ -179,4 +183,42 @@ async fn an_account_cannot_reach_the_networks_that_are_allowed_for_administrator
     }
     assert_eq!(receiver.got().len(), 1);
     test.stop().await;
+}
+
+#[actix_web::test]
+async fn lost_events_are_a_problem_for_a_day_or_until_they_are_replayed() {
+    let scene = Scene::start("public").await;
+    let control = scene.control();
+    let database = &scene.test.database;
+    let admin = control.admin("admin").await;
+    let receiver = Receiver::start(0, |_| (500, Duration::ZERO));
+    let body = json!({ "url": receiver.url(), "events": ["stream.live"] });
+    let of_installation = create(control, &admin, body.clone()).await.webhook.id;
+    let of_account = create(control, &scene.owner, body).await.webhook.id;
+    let problems = async || {
+        let listed: Page<ClusterProblem> = control.get("/v1/problems", Some(&admin)).await.is(200).read();
+        Vec::from_iter(listed.items.into_iter().filter(|problem| problem.code == "webhook_failed"))
+    };
+    let subjects = async || Vec::from_iter(problems().await.into_iter().map(|problem| problem.subject));
+    emit_events(&scene.test, "stream.live", &scene.stream).await;
+    until("both have failed", async || (database.count("deliveries WHERE status = 500").await == 2).then_some(()))
+        .await;
+    assert_eq!(problems().await, [], "nothing is lost while it is retried");
+
+    database.run("UPDATE deliveries SET since = now() - interval '25 hours', next_at = now()").await;
+    let found = until("both are given up", async || Some(problems().await).filter(|found| found.len() == 2)).await;
+    assert_eq!(subjects().await, [of_installation.to_string(), of_account.to_string()]);
+    assert!(!found[0].detail.contains('@') && found[1].detail.contains(" of @"), "{found:?}");
+    assert!(found.iter().all(|problem| !problem.line().contains("code=7")), "a URL may contain a secret");
+
+    let replay = format!("/v1/webhooks/{of_installation}:replay");
+    control.post(&replay, Some(&admin), json!({ "from": "2020-01-01" })).await.is(200);
+    assert_eq!(subjects().await, [of_account.to_string()]);
+    for enabled in [false, true] {
+        control.patch(&format!("/v1/webhooks/{of_account}"), Some(&admin), json!({ "enabled": enabled })).await.is(200);
+        assert_eq!(problems().await.len(), usize::from(enabled));
+    }
+    database.run("UPDATE deliveries SET tried_at = now() - interval '25 hours' WHERE state = 'failed'").await;
+    assert_eq!(problems().await, []);
+    scene.stop().await;
 }

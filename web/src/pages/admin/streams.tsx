@@ -45,7 +45,10 @@ function Now({ stream, problems = [] }: { stream: Stream; problems?: ClusterProb
   return (
     <span class="inline">
       {isOnAir ? <State is={common.live} tone="good" /> : <StreamLamp of={stream} />}
-      {problems.map((problem) => problem.stream === stream.id && <ProblemTag key={problem.code} code={problem.code} />)}
+      {problems.map(
+        (problem) =>
+          problem.stream === stream.id && <ProblemTag key={`${problem.code} ${problem.subject}`} code={problem.code} />,
+      )}
     </span>
   );
 }

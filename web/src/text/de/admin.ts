@@ -29,6 +29,8 @@ export const admin: typeof english = {
     fewer: "Weniger anzeigen",
     names: {
       source_failed: "Quelle gestört",
+      restream_failed: "Restream gestört",
+      webhook_failed: "Webhook verliert Ereignisse",
       not_recording: "Keine Aufzeichnung",
       standby_lost: "Kein Ersatz-Encoder",
       disk_filling: "Speicher wird knapp",

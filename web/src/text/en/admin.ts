@@ -30,6 +30,8 @@ export const admin = {
     fewer: "Show fewer",
     names: {
       source_failed: "Source failing",
+      restream_failed: "Restream failing",
+      webhook_failed: "Webhook losing events",
       not_recording: "Not recording",
       standby_lost: "No standby encoder",
       disk_filling: "Disk filling up",
