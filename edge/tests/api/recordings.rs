@@ -34,7 +34,7 @@ use proto::{
     api::StorageProblem,
     internal::{FinishedRecording, RecordingTask},
 };
-use std::{path::PathBuf, time::Duration};
+use std::path::PathBuf;
 
 const ID: RecordingId = RecordingId::from_bytes([5; 16]);
 

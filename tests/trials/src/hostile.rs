@@ -186,7 +186,6 @@ impl Streams {
             flv,
             memory: Memory { before, peak, after: self.memory() },
             stall,
-            ..Row::default()
         }
     }
 

@@ -8,6 +8,7 @@ use proto::{
     session::{Protocol, Role},
     stream::Visibility,
 };
+use supervisor::config::Media;
 use tokio::process::Command;
 
 const INPUT: &str = "-f lavfi -i testsrc2=s=160x90:r=25 -f lavfi -i sine";
@@ -70,7 +71,7 @@ async fn whep_and_hls_continue_when_the_publisher_changes_its_protocol() {
 /// One publisher lists its channels in a PCE, and the other changes from six channels to two.
 #[tokio::test]
 async fn unusual_audio_plays_through_real_srs() {
-    let Some(up) = Up::start_srs_with("unusual_audio_plays_through_real_srs", |options| options).await else { return };
+    let up = Up::start(Media::Srs).await;
     let folder = Scratch::new("bridge");
     let mut feed = Vec::new();
     for options in ["-t 2 -ac 6", "-t 60 -ac 2 -output_ts_offset 2"] {

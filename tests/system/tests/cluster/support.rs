@@ -105,15 +105,6 @@ impl Up {
         Self { cluster, admin, user, _dir: dir }
     }
 
-    /// The same with real SRS, or `None` (and a word about it) where there is none.
-    pub(crate) async fn start_srs_with(test: &str, change: impl FnOnce(Options) -> Options) -> Option<Self> {
-        if !has_srs() {
-            kit::testing::skipped(test, "needs SRS 5 or later, on the PATH or in SRS_BIN");
-            return None;
-        }
-        Some(Self::start_with(Media::Srs, change).await)
-    }
-
     pub(crate) fn whip(&self, stream: &StreamId) -> String {
         format!("{}/rtc/v1/whip/{stream}", self.cluster.origin())
     }
