@@ -20,8 +20,8 @@ fn output(url: &str, key: &str) -> Value {
 }
 
 async fn work(control: &Control, edge: &Edge, reports: Value) -> Vec<OutputWork> {
-    let body = json!({ "edge": edge.id(), "room": 4, "reports": reports });
-    edge.post(control, "/internal/v1/outputs", &body).await.is(200).read()
+    let body = json!({ "edge": edge.id(), "room": 4, "reports": reports, "leaving": false });
+    edge.work(control, "outputs", &body).await.is(200).read()
 }
 
 #[actix_web::test]
