@@ -349,7 +349,7 @@ impl Background {
             let services = services.clone();
             let serve = link.run(cluster.clone(), move |stream, track, relay| {
                 let services = services.clone();
-                async move { http::feed(&services, &stream, track, relay).await }
+                async move { http::feed(&services, &stream, track, relay) }
             });
             tasks.spawn("other regions", stop.clone().run_until_cancelled_owned(serve).map(drop));
         }

@@ -35,7 +35,7 @@ fn stream(req: &HttpRequest) -> Result<StreamId, ApiError> {
 }
 
 /// Opens a track for another edge. As a `relay`, this edge fetches the track if it does not have it.
-pub(crate) async fn feed(services: &Services, id: &StreamId, track: PeerTrack, relay: bool) -> Option<Feed> {
+pub(crate) fn feed(services: &Services, id: &StreamId, track: PeerTrack, relay: bool) -> Option<Feed> {
     let streams = &services.broker.streams;
     let channels = &services.hls.channels;
     let stream = if relay { streams.get(id).ok()? } else { streams.find(id)? };
@@ -43,7 +43,7 @@ pub(crate) async fn feed(services: &Services, id: &StreamId, track: PeerTrack, r
     let feed = match track {
         PeerTrack::Pace => node::serve_pace(&stream),
         PeerTrack::Frames { resume_ms } => node::serve_frames(&services.broker.upstream, &stream, resume_ms, relay),
-        PeerTrack::Hls { recorded, known } => channels.serve_events(id, recorded, known, relay).await,
+        PeerTrack::Hls { recorded, known } => channels.serve_events(id, recorded, known, relay),
         PeerTrack::Renditions | PeerTrack::H264 => Renditions::serve(&stream, track),
         PeerTrack::Mpegts(publisher) => srt::serve_mpegts(&stream, publisher),
         PeerTrack::Heartbeat(publisher) => heartbeat::serve(&services.broker.upstream, &stream, publisher),
@@ -65,7 +65,7 @@ pub(super) async fn subscribe(req: HttpRequest, services: web::Data<Services>) -
     let track = PeerTrack::parse(request::last(&req), query);
     let track = track.ok_or_else(|| ApiError::BadRequest("unknown track or version".into()))?;
     let stream = stream(&req)?;
-    let feed = feed(&services, &stream, track, query.relay).await.ok_or(ApiError::StreamNotLive)?;
+    let feed = feed(&services, &stream, track, query.relay).ok_or(ApiError::StreamNotLive)?;
     Ok(respond(feed.backlog_len, feed.into_body()))
 }
 

@@ -22,11 +22,6 @@ pub(crate) struct Probe {
 }
 
 impl Probe {
-    /// Starts the inspector's clock, so that a publisher without any media is reported too.
-    pub(crate) fn start(&self) {
-        self.running();
-    }
-
     fn running(&self) -> &Running {
         if let Some(running) = self.inspector.get() {
             return running;

@@ -79,7 +79,7 @@ pub(super) fn has_publisher(stream: &Stream) -> bool {
 /// The responding side.
 impl Channels {
     /// [`PeerTrack::Hls`]: a snapshot of the window, followed by its events for as long as this edge packages, or as a `relay` follows.
-    pub(crate) async fn serve_events(
+    pub(crate) fn serve_events(
         self: &Arc<Self>,
         stream: &StreamId,
         recorded: bool,

@@ -231,22 +231,6 @@ impl Truth {
         known.reports.iter().filter(|(of, _)| of == node.as_str()).map(|(_, report)| report.met).collect()
     }
 
-    /// The publisher's claim is void: its node is lost.
-    pub(crate) fn void(&self, stream: &StreamId) {
-        let claim = self.known.lock().unwrap().claims.remove(stream);
-        self.redis(&["DEL", &keys::placement(stream)]);
-        if let Some(claim) = claim {
-            let reason = EndReason::NodeLost;
-            self.tell(&Event::StreamEnded {
-                stream: stream.clone(),
-                epoch: claim.epoch,
-                owner: None,
-                reason,
-                reconnect_ms: 0,
-            });
-        }
-    }
-
     /// What edges told of sessions they carry alone.
     pub(crate) fn session_reports(&self) -> Vec<SessionsRequest> {
         self.known.lock().unwrap().session_reports.clone()
