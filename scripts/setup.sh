@@ -6,13 +6,13 @@
 #       base      what the other parts start with: C compiler, CMake, OpenSSL, Git, Python
 #       packages  the other Debian packages
 #       tools     packages of Python and Node, and rclone from conda-forge
-#   scripts/setup.sh machete              what looks for unused dependencies (`make test-audit`)
+#   scripts/setup.sh machete              what looks for unused dependencies
 #   scripts/setup.sh api                  the TypeScript client generator (tests/api/)
 #   scripts/setup.sh kubernetes           Helm, etcd and kube-apiserver from conda-forge (tests/deploy/test_kubernetes.py)
-#   scripts/setup.sh mediamtx             MediaMTX from conda-forge (`make matrix`, `make bench`)
+#   scripts/setup.sh mediamtx             MediaMTX from conda-forge, for the matrix and the benchmarks
 #   scripts/setup.sh valkey               Valkey from conda-forge, if micromamba or conda is installed (tests/stores/)
-#   scripts/setup.sh webkit               WebKitGTK, its decoders and a virtual display (`make test-pages`)
-#   scripts/setup.sh hosts                what `make hosts` builds its network with
+#   scripts/setup.sh webkit               WebKitGTK, its decoders and a virtual display
+#   scripts/setup.sh hosts                what the tests on separate hosts build their network with
 #   scripts/setup.sh manual               what tests/deploy/hosting/ builds its servers with
 #   scripts/setup.sh guest                what tests/deploy/containers/ builds its guest with
 #   scripts/setup.sh [demo|test] --check  says what is missing, changes nothing, exit 1 if something is

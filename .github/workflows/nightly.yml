@@ -8,35 +8,35 @@ on:
 permissions:
   contents: read
 
+env:
+  # The linters deny warnings, and each release of Rust adds some.
+  RUSTUP_TOOLCHAIN: 1.95.0
+
 jobs:
-  # The stages of `make test-all`.
-  stage:
-    name: ${{ matrix.stage }}
+  release-check:
+    name: ${{ matrix.shard }}
     strategy:
       fail-fast: false
       matrix:
-        stage: [quick, lint, cluster, browser, install, trials]
+        shard: [rust, slowest, browser, fuzz, python-1, python-2, python-3, python-4, trials-1, trials-2, trials-3, trials-4, trials-5, trials-6]
     runs-on: ubuntu-24.04
-    timeout-minutes: 360
+    timeout-minutes: 180
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
-          fetch-depth: 0
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - run: .ci/tools-from-images.sh
       # Ubuntu denies capabilities in user namespaces by default.
-      - if: matrix.stage == 'trials'
-        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - run: make "test-$STAGE"
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: make release-check "SHARDS=$SHARD"
         env:
-          STAGE: ${{ matrix.stage }}
+          SHARD: ${{ matrix.shard }}
       - if: ${{ !cancelled() }}
         uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with:
-          name: reports-${{ matrix.stage }}
-          path: |
-            .keystone/reports/*.md
-            .keystone/stages/*.log
+          name: reports-${{ matrix.shard }}
+          path: .keystone/reports
           include-hidden-files: true
 
   # 2,000 sequences of the access model, in four shares.
@@ -51,6 +51,7 @@ jobs:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - run: .ci/tools-from-images.sh
       - run: make build-optimised
       - run: tests/access/run.py target/release --seed "$SEED" --sequences 500

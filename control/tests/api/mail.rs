@@ -59,7 +59,7 @@ impl Server {
     /// Also returns its address.
     pub(crate) async fn start(args: &[&str]) -> (Self, String) {
         let child = Command::new(PYTHON).arg(PROGRAM).args(args).stdout(Stdio::piped()).kill_on_drop(true).spawn();
-        let mut child = child.expect("`make test-setup` installs aiosmtpd");
+        let mut child = child.expect("`make setup` installs aiosmtpd");
         let mut server = Self { lines: BufReader::new(child.stdout.take().unwrap()).lines(), _child: child };
         let address = format!("127.0.0.1:{}", server.next().await);
         (server, address)

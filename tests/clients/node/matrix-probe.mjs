@@ -1,5 +1,5 @@
 /**
- * Injected into every tab of `make matrix`. Records the frames that media elements present and the audio that they play,
+ * Injected into every tab of the matrix. Records the frames that media elements present and the audio that they play,
  * in the format of `Samples` in tests/trials/src/matrix/browser.rs. It unmutes them, as a viewer would, and judges nothing.
  */
 const WIDTH = 32;

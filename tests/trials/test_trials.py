@@ -1,0 +1,48 @@
+"""Runs each line of `keystone-trials list` as a test."""
+
+import json
+import subprocess
+
+import pytest
+
+from harness import environment
+from harness.environment import ROOT
+
+PROGRAM = environment.programs_folder() / "keystone-trials"
+ALWAYS = ["chaos --only node", "hosts --only edge-killed"]
+# How many lines that start like this are drawn. The others run only in full.
+DRAWN = {"matrix": 1, "hostile": 1}
+WITHOUT_SRS = ("chaos", "drill", "hostile", "players")
+
+
+def marks(line):
+    if not line.startswith(WITHOUT_SRS):
+        yield pytest.mark.srs
+    if line not in ALWAYS:
+        group = next((group for group in DRAWN if line.startswith(group)), None)
+        yield pytest.mark.drawn(group, DRAWN[group]) if group else pytest.mark.release
+
+
+def pytest_generate_tests(metafunc):
+    lines = subprocess.run([PROGRAM, "list"], capture_output=True, text=True, check=True).stdout.splitlines()
+    assert set(ALWAYS) <= set(lines)
+    names = ["-".join(word for word in line.split() if not word.startswith("--")) for line in lines]
+    metafunc.parametrize("line", [pytest.param(line, marks=list(marks(line))) for line in lines], ids=names)
+
+
+def test_trial(line, record_property):
+    arguments = line.split()
+    subprocess.run([ROOT / "tests/trials/setup.sh", arguments[0]], check=True)
+    trial = subprocess.run([PROGRAM, *arguments], cwd=ROOT, stdout=subprocess.PIPE, text=True, check=False)
+    print(trial.stdout)
+    assert trial.returncode == 0, f'repeat it with: make trial TRIAL="{line}"'
+    results = json.loads(trial.stdout.splitlines()[-1])
+    for target in results["slow"]:
+        record_property("missed target", target)
+    if environment.is_set("KEYSTONE_TARGETS"):
+        assert not results["slow"]
+    if results["skipped"]:
+        pytest.skip("; ".join(results["skipped"]))
+    if results["expected"]:
+        pytest.xfail("; ".join(results["expected"]))
+    assert results["passed"] > 0
