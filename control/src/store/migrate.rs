@@ -1,5 +1,7 @@
-//! Embedded migrations. Those of a patch release only add, so that it can run beside the previous one. Each minor version has one
-//! with its name, such as `version_0_6`, which keeps other versions from running on the database ([`pg::VERSION_SQL`]).
+//! Embedded migrations. Those of a patch release only add, so that it can run beside the previous one.
+//!
+//! Each minor version has one with its name, such as `version_0_6`, which keeps other versions from running on the database
+//! ([`pg::VERSION_SQL`]).
 
 use kit::pg;
 use refinery::{Migration, Runner};

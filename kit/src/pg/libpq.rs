@@ -26,11 +26,14 @@ pub async fn libpq_environment(url: &SecretString) -> Result<Environment, String
 
 fn environment(url: &SecretString, config: &Config) -> Result<Environment, String> {
     let tls = normalise(url.expose_secret())?;
-    let mode = match config.get_ssl_mode() {
-        SslMode::Disable => "disable",
-        SslMode::Prefer => "prefer",
-        _ if tls.chain_only && tls.ca_file.is_some() => "verify-ca",
-        _ => "verify-full",
+    let mode = if config.get_ssl_mode() == SslMode::Disable {
+        "disable"
+    } else if config.get_ssl_mode() == SslMode::Prefer {
+        "prefer"
+    } else if tls.chain_only && tls.ca_file.is_some() {
+        "verify-ca"
+    } else {
+        "verify-full"
     };
     let host = config.get_hosts().first().map(|host| match host {
         Host::Tcp(name) => name.into(),
