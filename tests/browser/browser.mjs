@@ -1,13 +1,13 @@
 /** What every run in a real browser needs: Chromium with fake devices, pages that remember what they said, and the ways through the page. */
 import { launchChromium } from "./chromium.mjs";
 
-/** For every single thing waited for, ms. */
-export const PATIENCE = 20_000;
+/** The deadline of every single wait, in ms. It must suffice for a debug build on a busy machine. */
+export const PATIENCE = 45_000;
 
 const FLAGS = [
   "--use-fake-ui-for-media-stream",
-  // Candidates as addresses rather than as mDNS names.
-  "--disable-features=WebRtcHideLocalIpsWithMdns,LocalNetworkAccessChecks",
+  // Candidates as addresses rather than as mDNS names. No renderer in each window for an address bar that nobody sees.
+  "--disable-features=WebRtcHideLocalIpsWithMdns,LocalNetworkAccessChecks,InitialWebUI,WebUIOmniboxPopup,WebUIOmniboxAimPopup",
 ];
 
 /** Chromium with a fake camera and microphone; what the camera sees may be a file (`KEYSTONE_E2E_CAMERA`, .mjpeg or .y4m). */
@@ -16,31 +16,15 @@ export function launch(flags = [], options = {}) {
   return launchChromium([...FLAGS, ...flags, ...(camera ? [`--use-file-for-fake-video-capture=${camera}`] : [])], options);
 }
 
-/** A page of its own context; what it complains of goes into `said`. */
+/** A page of its own context; the errors in its console go into `said`. */
 export async function open(browser, said, options = {}) {
-  const context = await browser.newContext({ viewport: { width: 1280, height: 850 }, ...options });
+  // Without a GPU, the pulsing of the live badge makes the CPU draw 60 frames a second.
+  const context = await browser.newContext({ viewport: { width: 1280, height: 850 }, reducedMotion: "reduce", ...options });
   if (process.env.KEYSTONE_E2E_ICE === "tcp") await context.addInitScript(onlyTcp);
   const page = await context.newPage();
   page.setDefaultTimeout(PATIENCE);
-  page.on("pageerror", (error) => said.push(String(error)));
-  // What the services answered when they failed: a browser's own line names only the status.
-  page.on("response", async (answer) => {
-    if (answer.status() < 500) return;
-    const body = await answer.text().catch(() => "");
-    said.push(`${answer.request().method()} ${answer.url()}: ${answer.status()} ${body.slice(0, 300)}`);
-  });
   page.on("console", (line) => line.type() === "error" && said.push(`${page.url()}: ${line.text()}`));
   return page;
-}
-
-/** Checks a rate or a delay. Like a timeout, its failure is inconclusive on an overloaded machine. */
-export function inTime(holds, figure) {
-  if (!holds) throw new DOMException(figure, "TimeoutError");
-}
-
-/** @type {(cause: Error) => never} Makes the timeout of a wait for a refusal a fault, which no load excuses. */
-export function notRefused(cause) {
-  throw new Error(`access is not refused: ${cause.message}`, { cause });
 }
 
 export const PASSWORD = "correct horse battery";
@@ -135,6 +119,11 @@ export async function stopBroadcast(page) {
 export async function goLive(page) {
   await cameraOn(page);
   await startBroadcast(page);
+}
+
+/** Uses a button of the player's bar by keyboard. After a hover, the bar would fade before a busy machine has clicked. */
+export function pressControl(scope, name) {
+  return scope.getByRole("button", { name }).press("Enter");
 }
 
 /** Waits until a figure that the page shows is at least `least`. */

@@ -4,7 +4,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { dirname, join } from "node:path";
 import { createStream, open, signIn } from "./browser.mjs";
-import { PROGRAM, startCluster } from "./cluster.mjs";
+import { PROGRAM } from "./cluster.mjs";
 import { assertInView } from "./layout.mjs";
 import { decodes } from "./site.mjs";
 import { inspect } from "./source.mjs";
@@ -15,7 +15,7 @@ const follow = (page, name) => page.getByRole("link", { name, exact: true }).fir
 
 /** It has a cluster of its own, because its cameras would stay in the lists of other scenarios. */
 export async function cameras(run) {
-  const cluster = await startCluster([], { SOURCE_NETWORKS: "127.0.0.1/32" });
+  const cluster = await run.startCluster([], { SOURCE_NETWORKS: "127.0.0.1/32" });
   const children = [];
   const camera = async (...flags) => {
     const child = spawn(join(dirname(PROGRAM), "keystone-trials"), ["camera", ...flags], {
@@ -41,12 +41,8 @@ export async function cameras(run) {
     await failing(run, page);
     await wall(run, page, cluster);
     await bookmark(run, page, cluster);
-  } catch (error) {
-    for (const page of run.browser.contexts()[0]?.pages() ?? []) await run.shot(page, "failed-cameras-running");
-    throw error;
   } finally {
     for (const child of children) child.kill();
-    await cluster.stop();
   }
 }
 

@@ -1,7 +1,7 @@
 /** Posted captions in two languages: live, rewound, and in a trimmed replay with its transcript and a manager's corrections. Needs ffmpeg. */
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
-import { open } from "./browser.mjs";
+import { open, pressControl } from "./browser.mjs";
 import { onScreen, pattern } from "./pattern.mjs";
 import { violations } from "./pictures.mjs";
 import { prepare, shows } from "./player.mjs";
@@ -33,14 +33,12 @@ export async function captions(run) {
   step("by WebRTC, in the browser's language, until the caption ends");
   await page.goto(`${base}/watch/${id}`);
   await shows(page, "webrtc", (seconds) => seconds > 4);
-  await page.locator(".stage").hover();
-  await page.getByRole("button", { name: "Captions" }).click();
+  await pressControl(page, "Captions");
   await say(LINES[0]);
   await reads(page, "webrtc", LINES[0].en);
   const trim = Math.ceil(await reads(page, "webrtc", "")) + 2;
   await shows(page, "webrtc", (seconds) => seconds > trim + 2);
-  await page.locator(".stage").hover();
-  await page.getByRole("button", { name: "Settings" }).click();
+  await pressControl(page, "Settings");
   await say(LINES[1]);
   await reads(page, "webrtc", LINES[1].en);
 
@@ -109,8 +107,7 @@ async function replay({ browser, said, step, shot }, owner, spokenAt) {
   const corrected = LINES[2].en.replace("offers", "office");
   await transcript.getByText(corrected).waitFor();
   assert.deepEqual(await transcript.locator("li span").allTextContents(), [LINES[1].en, corrected]);
-  await page.locator(".stage").hover();
-  await page.getByRole("button", { name: "Captions" }).click();
+  await pressControl(page, "Captions");
   await shows(page, "recording", (seconds) => seconds > spokenAt + 5);
   await transcript.getByRole("searchbox").fill("CAFE");
   await transcript.getByText("1 match").waitFor();

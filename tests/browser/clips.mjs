@@ -2,14 +2,13 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { open } from "./browser.mjs";
-import { startCluster } from "./cluster.mjs";
 import { pattern } from "./pattern.mjs";
 import { violations } from "./pictures.mjs";
 import { near, PHONE, prepare, press, shows } from "./player.mjs";
 
 /**
  * @typedef {import("playwright-core").Page} Page
- * @typedef {import("./dropout.mjs").Run} Run
+ * @typedef {import("./fixtures.mjs").Run} Run
  */
 
 const TITLE = "Van at the <b>gate</b>";
@@ -22,25 +21,21 @@ const button = (scope, name) => scope.getByRole("button", { name, exact: true })
 const fieldValue = (page, ms) =>
   page.evaluate((time) => new Date(time).toLocaleString("sv").replace(" ", "T").replace(/:00$/, ""), ms);
 
-/** @type {(shared: Run) => Promise<void>} */
-export async function clips(shared) {
+/** @type {(tools: import("./fixtures.mjs").Tools) => Promise<void>} */
+export async function clips(tools) {
   const settings = { RECORDING_ROLLOVER_SECONDS: String(ROLLOVER_S), EDGE_TRANSCODE_CORES: "off" };
-  const cluster = await startCluster([], settings);
-  try {
-    const run = { ...shared, ...cluster };
-    const { id, owner, publish, end } = await prepare(run);
-    publish(pattern(60, "-g 50"));
-    const { recording, from } = await recorded(run, owner, id);
-    await end();
-    await owner.goto(`${run.base}/streams/${id}/settings`);
-    await owner.getByRole("radio", { name: /^Private/ }).check();
-    await button(owner, "Save").click();
-    await owner.getByText("Saved.", { exact: true }).waitFor();
-    await fromTimeline(run, owner, id, Date.parse(from));
-    await fromRecording(run, owner, id, recording);
-  } finally {
-    await cluster.stop();
-  }
+  const cluster = await tools.startCluster([], settings);
+  const run = { ...tools, ...cluster };
+  const { id, owner, publish, end } = await prepare(run);
+  publish(pattern(60, "-g 50"));
+  const { recording, from } = await recorded(run, owner, id);
+  await end();
+  await owner.goto(`${run.base}/streams/${id}/settings`);
+  await owner.getByRole("radio", { name: /^Private/ }).check();
+  await button(owner, "Save").click();
+  await owner.getByText("Saved.", { exact: true }).waitFor();
+  await fromTimeline(run, owner, id, Date.parse(from));
+  await fromRecording(run, owner, id, recording);
 }
 
 /** @type {(run: Run, owner: Page, id: string) => Promise<{ recording: string, from: string }>} Waits for enough media, and returns its first span. */

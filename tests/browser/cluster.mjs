@@ -1,7 +1,7 @@
 /** A cluster for one run: `keystone up` with its data in a folder of its own, ended and removed after. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { chmodSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync } from "node:fs";
+import { chmodSync, cpSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
@@ -9,6 +9,8 @@ import { fileURLToPath } from "node:url";
 export const PROGRAM = process.env.KEYSTONE_BIN ?? fileURLToPath(new URL("../../target/debug/keystone", import.meta.url));
 const READY_MS = 90_000;
 const STOP_MS = 30_000;
+/** As Rust and Go print it, with the next line, which has Rust's message. */
+const PANIC = /^.*(\bpanicked\b|\bpanic: |\bpanic serving\b).*(\n.*)?/gm;
 
 /**
  * @param {string[]} flags further ones for `keystone up`
@@ -22,15 +24,23 @@ export async function startCluster(flags = [], settings = {}) {
   const child = spawn(PROGRAM, args, { stdio: ["ignore", "pipe", "pipe"], env: { ...process.env, REGISTRATION: "open", ...settings } });
   const ended = new Promise((done) => child.once("close", done));
   let report = "";
+  child.on("error", (cause) => {
+    report += cause.message;
+  });
   child.stderr.on("data", (bytes) => {
     report += bytes;
   });
-  const stop = async () => {
+  /** @param {() => void} [inspect] runs when all processes have ended, before the folder is removed */
+  const stop = async (inspect) => {
     child.kill("SIGTERM");
     const timer = setTimeout(() => child.kill("SIGKILL"), STOP_MS);
     await ended;
     clearTimeout(timer);
-    rmSync(data, { recursive: true, force: true });
+    try {
+      inspect?.();
+    } finally {
+      rmSync(data, { recursive: true, force: true });
+    }
   };
   const printed = once(createInterface(child.stdout), "line", { signal: AbortSignal.timeout(READY_MS) });
   const [line] = await Promise.race([printed, ended.then(() => [])]).catch(() => []);
@@ -46,8 +56,19 @@ export async function startCluster(flags = [], settings = {}) {
     admin: JSON.parse(readFileSync(`${data}/admin.json`, "utf8")),
     killNode: (node) => kill(child.pid, data, node),
     edges: () => edges(child.pid, data, addresses.edges),
+    panics: () => panics(data, report),
+    saveLogs(folder) {
+      cpSync(`${data}/log`, folder, { recursive: true });
+      writeFileSync(`${folder}/keystone.log`, report);
+    },
     stop,
   };
+}
+
+/** The panics in the logs of all processes. `report` is the output of `keystone up` itself. */
+function panics(data, report) {
+  const logs = readdirSync(`${data}/log`).map((name) => [name, readFileSync(`${data}/log/${name}`, "utf8")]);
+  return [["keystone up", report], ...logs].flatMap(([name, log]) => (log.match(PANIC) ?? []).map((lines) => `${name}: ${lines}`));
 }
 
 /** What `inspect` returns for each child process of `parent`, unless that is undefined. */

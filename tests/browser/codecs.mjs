@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { open, plays } from "./browser.mjs";
+import { open, plays, pressControl } from "./browser.mjs";
 import { pattern } from "./pattern.mjs";
 import { prepare, press, shows } from "./player.mjs";
 
@@ -11,7 +11,7 @@ const TONES_HZ = { en: 440, de: 1000 };
 
 /**
  * @typedef {import("playwright-core").Page} Page
- * @typedef {import("./dropout.mjs").Run} Run
+ * @typedef {import("./fixtures.mjs").Run} Run
  */
 
 /**
@@ -52,8 +52,7 @@ async function hears(page, language) {
 
 /** @type {(page: Page) => Promise<void>} */
 async function openSettings(page) {
-  await page.locator(".stage").hover();
-  if (!(await page.locator(".options").isVisible())) await page.getByRole("button", { name: "Settings" }).click();
+  if (!(await page.locator(".options").isVisible())) await pressControl(page, "Settings");
 }
 
 /** @type {(page: Page, language: "en" | "de") => Promise<void>} */

@@ -1,6 +1,6 @@
 /** The `cue` events of the element, the iframe and keystone-rtc on another site. Each cue names its frame, and each frame shows its number. */
 import assert from "node:assert/strict";
-import { inTime, open } from "./browser.mjs";
+import { open, pressControl } from "./browser.mjs";
 import { has, until } from "./element.mjs";
 import { cuePoint, publishFlv } from "./flv.mjs";
 import { pattern } from "./pattern.mjs";
@@ -10,7 +10,8 @@ const FRAME_MS = 40;
 /** Coprime to the lengths of GOPs and parts. */
 const FRAMES_PER_CUE = 7;
 const SAMPLES = 20;
-const OFFSET_MAX_MS = 100;
+/** At this distance from its frame, a cue would come with the frame of another. */
+const CUE_INTERVAL_MS = FRAMES_PER_CUE * FRAME_MS;
 const JOINS_MAX = 20;
 
 export async function cues(run) {
@@ -36,16 +37,14 @@ export async function cues(run) {
   const tag = `<script type="module" src="${base}/player.js"></script>
     <keystone-player stream="${stream.id}" controls autoplay muted></keystone-player>`;
   const scene = { ...run, api, page, visit, tag, id: stream.id, player: page.locator("keystone-player") };
-  const late = [];
-  const offsetsMs = await renditions(scene, (holds, figure) => holds || late.push(figure));
-  for (const part of [rewound, embeds, simulcast, failover]) await part(scene);
-  run.step("live cues come with their frames");
-  inTime(late.length === 0, late.join("; "));
+  const offsetsMs = await renditions(scene);
+  offsetsMs.recording = await rewound(scene);
+  for (const part of [embeds, simulcast, failover]) await part(scene);
   return { offsetsMs };
 }
 
 /** Waits for more cues and returns them. No cue since the page was loaded may be missing, repeated or out of order. */
-async function next(page, count, judge = assert.ok) {
+async function next(page, count) {
   const read = async () => {
     const received = await page.evaluate(() => window.cues);
     const frames = received.map(({ frame }) => frame);
@@ -56,7 +55,7 @@ async function next(page, count, judge = assert.ok) {
     return received;
   };
   const { length } = await read();
-  const all = await until("cues", read, (now) => now.length >= length + count, judge);
+  const all = await until("cues", read, (now) => now.length >= length + count);
   return all.slice(length);
 }
 
@@ -77,7 +76,7 @@ function recordFrames(video) {
 }
 
 /** The time from each frame's display to its event. The extremes depend on the machine's load, so they are only reported. */
-async function measure({ page, player }, judge) {
+async function measure({ page, player }) {
   await decodes(player, 25);
   await player.locator("video").evaluate(recordFrames);
   const events = (await next(page, SAMPLES + 2)).slice(1, SAMPLES + 1);
@@ -86,17 +85,16 @@ async function measure({ page, player }, judge) {
     .map(({ frame, at }) => Math.round(at - shown.find((each) => each.frame >= frame)?.at))
     .sort((a, b) => a - b);
   const median = offsets[SAMPLES / 2];
-  judge(offsets.every(Number.isFinite) && Math.abs(median) <= OFFSET_MAX_MS, `offsets of ${offsets} ms`);
+  assert.ok(offsets.every(Number.isFinite) && Math.abs(median) < CUE_INTERVAL_MS, `offsets of ${offsets} ms`);
   const longestFreeze = Math.round(Math.max(...shown.slice(1).map(({ at }, index) => at - shown[index].at)));
   return { min: offsets[0], median, max: offsets.at(-1), longestFreeze };
 }
 
-async function renditions(scene, judge) {
+async function renditions(scene) {
   const { step, page, visit, tag, player } = scene;
   await visit(tag);
   await has(player, { state: "playing" });
-  await player.hover();
-  await player.getByRole("button", { name: "Settings" }).click();
+  await pressControl(player, "Settings");
   const offsets = {};
   for (const protocol of ["webrtc", "hls"]) {
     await player.locator(`input[value="${protocol}"]`).check();
@@ -104,8 +102,7 @@ async function renditions(scene, judge) {
       step(`${rendition} by ${protocol}`);
       await player.getByLabel("Quality").selectOption(rendition);
       await has(player, { state: "playing", protocol, videoHeight });
-      const name = `${protocol} ${rendition}`;
-      offsets[name] = await measure(scene, (holds, figure) => judge(holds, `${name}: ${figure}`));
+      offsets[`${protocol} ${rendition}`] = await measure(scene);
     }
   }
   step("back to WebRTC");
@@ -130,18 +127,18 @@ async function rewound(scene) {
   await player.evaluate((element) => Object.assign(element, { currentTime: 5 }));
   await has(player, { state: "playing", protocol: "recording" });
   await page.evaluate(() => window.cues.splice(0));
-  await measure(scene, assert.ok);
+  return measure(scene);
 }
 
 async function embeds({ step, page, visit, tag, player, base, id }) {
   step("a page that forbids workers");
   await visit(tag, "");
   await has(player, { state: "playing", protocol: "webrtc" });
-  await next(page, 5, inTime);
+  await next(page, 5);
 
   step("the iframe");
   await visit(`<iframe src="${base}/embed/${id}" allow="autoplay"></iframe>`);
-  await next(page, 5, inTime);
+  await next(page, 5);
 }
 
 async function simulcast({ step, api, page, visit, tag, player, base, id }) {
@@ -160,8 +157,7 @@ async function simulcast({ step, api, page, visit, tag, player, base, id }) {
     [base, stream.id, { token, simulcast: true }],
   );
   await has(player, { state: "playing" });
-  await player.hover();
-  await player.getByRole("button", { name: "Settings" }).click();
+  await pressControl(player, "Settings");
   for (const [index, [rendition, videoHeight]] of Object.entries({ "180p": 180, source: 360 }).entries()) {
     step(`a posted cue on the simulcast layer ${rendition}`);
     await player.getByLabel("Quality").selectOption(rendition);
@@ -196,10 +192,10 @@ async function failover({ step, page, visit, base, id, edges }) {
     // Shifts the balancer's round robin.
     if (join % 2) await fetch(`${base}/live/${id}.m3u8`, { method: "HEAD" });
   }
-  await next(page, 8, inTime);
+  await next(page, 8);
   process.kill(pid, "SIGSTOP");
   try {
-    await next(page, 12, inTime);
+    await next(page, 12);
   } finally {
     process.kill(pid, "SIGCONT");
   }

@@ -1,15 +1,9 @@
-/** The manual that the installation serves: the way from the web UI, former addresses, the search, and its looks. */
+/** The manual that the installation serves: the way from the web UI, the search, and its looks. */
 import assert from "node:assert/strict";
 import { open, register } from "./browser.mjs";
 import { look } from "./pictures.mjs";
 
-const MOVES = {
-  "runbooks/KeystoneLinkFull.html#mitigation": "alerts.html#keystonelinkfull",
-  "phone.md#local-https": "browser.html#local-https",
-  "hosting.html#regions": "scaling.html#regions",
-};
-
-/** @param {import("./dropout.mjs").Run} run */
+/** @param {import("./fixtures.mjs").Run} run */
 export async function docs({ base, browser, folder, said, step }) {
   step("the web UI leads to the manual");
   const app = await open(browser, said);
@@ -20,16 +14,9 @@ export async function docs({ base, browser, folder, said, step }) {
   const tab = await opened;
   await tab.getByRole("heading", { name: "Getting started" }).waitFor();
 
-  step("former addresses lead to their sections");
+  step("the search finds an error code, and shows markup as text");
   const errors = [];
   const page = await open(browser, errors);
-  for (const [from, to] of Object.entries(MOVES)) {
-    await page.goto(`${base}/docs/${from}`, { waitUntil: "commit" });
-    await page.waitForURL(`${base}/docs/${to}`);
-    await page.locator(":target").waitFor();
-  }
-
-  step("the search finds an error code, and shows markup as text");
   await page.goto(`${base}/docs/search.html?q=<b>nowhere`);
   await page.getByText('Sections with "<b>nowhere": 0').waitFor();
   await page.getByRole("searchbox").fill("Stream-Busy encoder");

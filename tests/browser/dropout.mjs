@@ -14,8 +14,7 @@ const SLOW = { timeout: 60_000 };
 /**
  * @typedef {import("playwright-core").Page} Page
  * @typedef {import("node:child_process").ChildProcess} Encoder
- * @typedef {{ browser: import("playwright-core").Browser, base: string, said: string[], folder: string, step: (name: string) => void,
- *   shot: (page: Page, name: string) => Promise<unknown>, expectedFailure: (defect: string) => void }} Run
+ * @typedef {import("./fixtures.mjs").Run} Run
  */
 
 /**

@@ -2,22 +2,21 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
-import { open } from "./browser.mjs";
+import { open, PATIENCE, pressControl } from "./browser.mjs";
 import { onScreen, pattern } from "./pattern.mjs";
 import { violations } from "./pictures.mjs";
 import { account, decodes, serve } from "./site.mjs";
 
-const TIMEOUT_MS = 45_000;
 const POLL_INTERVAL_MS = 200;
 const TOKEN_SECONDS = 6;
 const EVENTS = ["play", "playing", "pause", "ended", "error", "volumechange", "seeked"];
 
-/** Its timeout is a fault. Pass `inTime` as `judge` for live media, if no check of access or of a recording follows. */
-export async function until(what, read, accept = Boolean, judge = assert.ok) {
-  for (const deadline = Date.now() + TIMEOUT_MS; ; await sleep(POLL_INTERVAL_MS)) {
+/** Waits until `accept` accepts what `read` returns, and returns that. */
+export async function until(what, read, accept = Boolean) {
+  for (const deadline = Date.now() + PATIENCE; ; await sleep(POLL_INTERVAL_MS)) {
     const value = await read();
     if (accept(value)) return value;
-    judge(Date.now() < deadline, `${what}: ${JSON.stringify(value)}`);
+    assert.ok(Date.now() < deadline, `${what}: ${JSON.stringify(value)}`);
   }
 }
 
@@ -173,8 +172,7 @@ async function menus({ step, page, first, second, shot }) {
   for (const player of [first, second]) await has(player, { state: "playing", protocol: "webrtc" });
 
   step("quality menu");
-  await first.hover();
-  await first.getByRole("button", { name: "Settings" }).click();
+  await pressControl(first, "Settings");
   await first.getByLabel("Quality").selectOption("144p");
   await has(first, { state: "playing", videoHeight: 144 });
   await second.hover();

@@ -89,7 +89,7 @@ export async function embed({ browser, base, said, step, shot }) {
   await signInFromIntranet({ browser, base, said, shot });
 }
 
-/** @param {Pick<import("./dropout.mjs").Run, "browser" | "base" | "said" | "shot">} run */
+/** @param {Pick<import("./fixtures.mjs").Run, "browser" | "base" | "said" | "shot">} run */
 async function signInFromIntranet({ browser, base, said, shot }) {
   const api = await account(base);
   const { stream: staff } = await api("POST", "streams", { title: "Town hall", visibility: "private", audience: { signed_in: true } });

@@ -8,13 +8,7 @@ const OUTPUT = "-c:v libx264 -preset veryfast -c:a aac -f flv";
 const FRAMES = 300;
 const PLAY_TIMEOUT_MS = 90_000;
 
-/** @typedef {import("playwright-core").Page} Page */
-
-/**
- * @param {{ browser: import("playwright-core").Browser, base: string, said: string[], step: (name: string) => void,
- *   shot: (page: Page, name: string) => Promise<unknown> }} run
- * @returns {Promise<void>}
- */
+/** @param {import("./fixtures.mjs").Run} run */
 export async function encoder({ browser, base, said, step, shot }) {
   const owner = await open(browser, said);
   await register(owner, base);

@@ -8,7 +8,7 @@ import { createInterface } from "node:readline";
 import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { open, PASSWORD, PATIENCE, plays, revealKeys, signIn } from "./browser.mjs";
-import { PROGRAM, startCluster } from "./cluster.mjs";
+import { PROGRAM } from "./cluster.mjs";
 import { changeOfPresenter, problems } from "./handover.mjs";
 import { PROXY_ADDRESS, startNginx } from "./nginx.mjs";
 
@@ -67,7 +67,6 @@ async function withCompany(run, steps, { isProxied = false } = {}) {
       assert.fail(`${program} is silent`);
     return { child, nextLine };
   };
-  let cluster;
   try {
     const smtp = start(
       inRepository(".keystone/venv/bin/python"),
@@ -78,7 +77,7 @@ async function withCompany(run, steps, { isProxied = false } = {}) {
     const site = `http://127.0.0.1:${front.address().port}`;
     const reserved = await reservePort();
     const { port } = reserved.address();
-    cluster = await startCluster([], {
+    const cluster = await run.startCluster([], {
       OIDC_ISSUER: `http://127.0.0.1:${port}`,
       OIDC_CLIENT_ID: "keystone",
       OIDC_CLIENT_SECRET: "a secret: 100%",
@@ -107,7 +106,6 @@ async function withCompany(run, steps, { isProxied = false } = {}) {
     return run.result;
   } finally {
     for (const child of children) child.kill();
-    await cluster?.stop();
   }
 }
 

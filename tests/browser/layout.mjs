@@ -4,7 +4,7 @@ import { goLive, open, register, signIn } from "./browser.mjs";
 import { inspect } from "./source.mjs";
 
 /** @typedef {import("playwright-core").Page} Page */
-/** @typedef {{ browser: import("playwright-core").Browser, base: string, said: string[], folder: string, admin: { email: string, password: string }, step: (name: string) => void }} Run */
+/** @typedef {import("./fixtures.mjs").Run} Run */
 
 const PHONE = { width: 390, height: 844 };
 const DESKTOP = { width: 1280, height: 800 };

@@ -7,7 +7,7 @@ import { prepare, shows } from "./player.mjs";
 import { playBy } from "./scenarios.mjs";
 import { sql } from "./sql.mjs";
 
-/** @param {import("./dropout.mjs").Run} run */
+/** @param {import("./fixtures.mjs").Run} run */
 export async function limits(run) {
   const { admin, base, browser, data, folder, said, step } = run;
   step("a manager sets a limit and an expected audience");
@@ -44,7 +44,7 @@ export async function limits(run) {
   assert.deepEqual(wrong, []);
 }
 
-/** @type {(run: import("./dropout.mjs").Run, url: string) => Promise<string[]>} Returns what is wrong with the page of a full stream. */
+/** @type {(run: import("./fixtures.mjs").Run, url: string) => Promise<string[]>} Returns what is wrong with the page of a full stream. */
 async function shareOneSeat({ browser, folder, said, step }, url) {
   step("the second viewer is told that the stream is full");
   const first = await open(browser, said);

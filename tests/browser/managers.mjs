@@ -13,7 +13,7 @@ async function save(page) {
   return { status: response.status(), stream: await response.json() };
 }
 
-/** @param {import("./dropout.mjs").Run} run */
+/** @param {import("./fixtures.mjs").Run} run */
 export async function managers({ base, browser, folder, said, step }) {
   step("the owner sets an audience, and adds a manager");
   const olga = await open(browser, said);

@@ -93,10 +93,11 @@ export async function phone({ browser, base, said, step, folder }) {
 }
 
 /** Chromium's own verdict on the manifest and its icons, under the server's content security policy. */
-export async function install({ browser, base }) {
+export async function install({ browser, base, faults }) {
   // Ordinary contexts are incognito, where nothing can be installed.
   const executablePath = process.env.CHROMIUM ?? "/usr/bin/chromium";
   const profile = await browser.browserType().launchPersistentContext("", { executablePath });
+  faults.watchPages(profile);
   try {
     const page = await profile.newPage();
     await page.goto(`${base}/`);

@@ -1,6 +1,6 @@
 /**
  * Every page on a phone, upright and sideways, and on a desktop, light and dark: a picture of each, and axe's verdict on each. A violation,
- * something that no key leads to, a page wider than its window, or a page that shows a refusal ends the run with exit 1.
+ * something that no key leads to, a page wider than its window, or a page that shows a refusal fails the scenario.
  */
 import { readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
@@ -218,7 +218,7 @@ export const operator_pages = (live) => [
     path: "/admin/webhooks",
     wait: "form",
     act: async (page) => {
-      await page.getByLabel("URL").fill("https://127.0.0.1:9/events?code=7");
+      await page.getByLabel("URL").fill(`https://${new URL(page.url()).host}/events?code=7`);
       await page.getByRole("button", { name: "Create webhook" }).click();
       await page.waitForFunction(() => document.querySelector("code.secret")?.getBoundingClientRect().bottom < innerHeight);
       await page.getByRole("button", { name: "Send test event" }).first().click();

@@ -2,17 +2,16 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
-import { createStream, open, plays, register, revealKeys } from "./browser.mjs";
+import { createStream, open, PATIENCE, plays, register, revealKeys } from "./browser.mjs";
 import { onScreen, pattern } from "./pattern.mjs";
 import { violations } from "./pictures.mjs";
 
-const TIMEOUT_MS = 45_000;
 const POLL_INTERVAL_MS = 200;
 export const PHONE = { viewport: { width: 390, height: 700 }, hasTouch: true, isMobile: true, locale: "de" };
 
 /**
  * @typedef {import("playwright-core").Page} Page
- * @typedef {import("./dropout.mjs").Run} Run
+ * @typedef {import("./fixtures.mjs").Run} Run
  */
 
 /**
@@ -58,8 +57,8 @@ export async function prepare({ browser, base, said }) {
  * @returns {Promise<number>}
  */
 export async function shows(page, way, accept = (seconds) => seconds > 0) {
-  await page.locator(`.stage[data-way="${way}"][data-flowing="true"]`).waitFor({ timeout: TIMEOUT_MS });
-  for (const deadline = Date.now() + TIMEOUT_MS; ; await sleep(POLL_INTERVAL_MS)) {
+  await page.locator(`.stage[data-way="${way}"][data-flowing="true"]`).waitFor();
+  for (const deadline = Date.now() + PATIENCE; ; await sleep(POLL_INTERVAL_MS)) {
     const { seconds, caption } = await onScreen(page);
     if (accept(seconds, caption)) return seconds;
     assert.ok(Date.now() < deadline, `${way} shows second ${seconds} with the caption ${caption}`);

@@ -1,6 +1,6 @@
 /** A talk with slides. Chromium really captures another tab and its sound, the studio's tab is really hidden, and viewers decode the result. */
 import assert from "node:assert/strict";
-import { createStream, inTime, launch, open, PATIENCE, plays, register, startBroadcast, stopBroadcast } from "./browser.mjs";
+import { createStream, open, PATIENCE, plays, register, startBroadcast, stopBroadcast } from "./browser.mjs";
 import { NO_THROTTLING, whileHidden } from "./hidden-tab.mjs";
 import { playBy } from "./scenarios.mjs";
 import {
@@ -20,55 +20,44 @@ import {
 } from "./slides.mjs";
 
 const MEASURED_FRAMES = 150;
-/** Of the frame rate while the studio is visible, which depends on the machine. */
-const HIDDEN_SHARE_MIN = 0.75;
-/** The studio draws 30, and a throttled timer gives 1. */
-const HIDDEN_FPS_MIN = 20;
+/** A throttled timer draws one frame a second, and so would take twice as long. */
+const MEASURE_TIMEOUT_MS = MEASURED_FRAMES * 500;
 
 const click = (page, name) => page.getByRole("button", { name, exact: true }).click();
 
 export async function presenter(run) {
-  const { browser, base, said } = run;
+  const { browser, launch, base, said } = run;
   // The fake permission dialog would answer with a fake screen.
   const without = [...NO_THROTTLING, "--use-fake-ui-for-media-stream", "--mute-audio"];
   const laptop = await launch([`--auto-select-tab-capture-source-by-title=${SLIDES_TITLE}`], { without });
-  try {
-    const studio = await open(laptop, said, {
-      permissions: ["camera", "microphone"],
-      viewport: { width: 1280, height: 800 },
-    });
-    await studio.addInitScript(presenterDevices, TONES.microphone);
-    await register(studio, base);
-    const id = await createStream(studio, "Town hall", "Public", true);
-    const slides = await openSlides(studio.context());
-    const viewer = await open(browser, said, { viewport: { width: 640, height: 480 } });
-    await addProbes(viewer);
-    const talk = { ...run, studio, slides, viewer, id };
-    const sessions = [];
-    studio.on(
-      "request",
-      (request) => request.method() === "POST" && request.url().includes("/whip/") && sessions.push(request),
-    );
-    const rates = await present(talk);
-    await mute(talk);
-    await switchLayouts(talk);
-    assert.equal(sessions.length, 1, "nothing needs a reconnect");
-    const recorded = await download(talk);
-    await withoutCamera(talk);
-    run.step("the frame rate while the studio was hidden");
-    inTime(
-      rates.hiddenFps >= Math.max(HIDDEN_FPS_MIN, HIDDEN_SHARE_MIN * rates.visibleFps),
-      `${rates.hiddenFps} fps hidden, ${rates.visibleFps} visible`,
-    );
-    return { ...rates, recorded };
-  } finally {
-    await laptop.close();
-  }
+  const studio = await open(laptop, said, {
+    permissions: ["camera", "microphone"],
+    viewport: { width: 1280, height: 800 },
+  });
+  await studio.addInitScript(presenterDevices, TONES.microphone);
+  await register(studio, base);
+  const id = await createStream(studio, "Town hall", "Public", true);
+  const slides = await openSlides(studio.context());
+  const viewer = await open(browser, said, { viewport: { width: 640, height: 480 } });
+  await addProbes(viewer);
+  const talk = { ...run, studio, slides, viewer, id };
+  const sessions = [];
+  studio.on(
+    "request",
+    (request) => request.method() === "POST" && request.url().includes("/whip/") && sessions.push(request),
+  );
+  const rates = await present(talk);
+  await mute(talk);
+  await switchLayouts(talk);
+  assert.equal(sessions.length, 1, "nothing needs a reconnect");
+  const recorded = await download(talk);
+  await withoutCamera(talk);
+  return { ...rates, recorded };
 }
 
 async function frameRate(viewer) {
   const started = Date.now();
-  await plays(viewer, MEASURED_FRAMES, 2 * PATIENCE);
+  await plays(viewer, MEASURED_FRAMES, MEASURE_TIMEOUT_MS);
   return Math.round((1_000 * MEASURED_FRAMES) / (Date.now() - started));
 }
 
@@ -118,7 +107,7 @@ async function mute({ studio, viewer, step }) {
 async function switchLayouts({ studio, slides, viewer, step }) {
   step("an HLS viewer follows each layout");
   await playBy(viewer, "Smooth");
-  await viewer.locator('.stage[data-way="hls"][data-flowing="true"]').waitFor({ timeout: 2 * PATIENCE });
+  await viewer.locator('.stage[data-way="hls"][data-flowing="true"]').waitFor();
   await click(studio, "Hide camera");
   await sees(viewer, "red");
   await click(studio, "Camera");

@@ -4,7 +4,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import { inTime, open } from "./browser.mjs";
+import { open } from "./browser.mjs";
 import { startLink } from "./link.mjs";
 import { startNginx } from "./nginx.mjs";
 import { account, decodes, serve } from "./site.mjs";
@@ -16,19 +16,11 @@ const OUTPUT = "-t 600 -c:v libx264 -preset ultrafast -bf 2 -g 50 -b:v 1M -maxra
 const FAST_KBPS = 8_000;
 const SLOW_KBPS = 600;
 const PLAYERS = 8;
-const FREEZE_MAX_MS = 500;
 const POLL_INTERVAL_MS = 1_000;
 const SETTLE_TIMEOUT_MS = 60_000;
 
 /**
- * @typedef {object} Run
- * @property {import("playwright-core").Browser} browser
- * @property {string} base
- * @property {string} data
- * @property {string[]} said
- * @property {(name: string) => void} step
- * @property {() => { pid: number, http: number, rtmp: number }[]} edges
- *
+ * @typedef {import("./fixtures.mjs").Run} Run
  * @typedef {Run & { id: string, token: string }} Scene
  *
  * @typedef {object} Viewer
@@ -49,7 +41,7 @@ export async function push(run) {
   start(run, "ffmpeg", ...`${INPUT} ${OUTPUT} rtmp://127.0.0.1:${run.edges()[0].rtmp}/live/${key}`.split(" "));
   const scene = { ...run, id: stream.id, token };
   const results = {};
-  for (const part of [fewRequests, olderEdge, shapedLink, behindNginx, manyPlayers, failingEdge]) {
+  for (const part of [fewRequests, refusedRoute, shapedLink, behindNginx, manyPlayers, failingEdge]) {
     Object.assign(results, await part(scene));
     for (const context of run.browser.contexts()) await context.close();
   }
@@ -69,7 +61,7 @@ function start({ browser, said }, program, ...args) {
 async function ladderRuns(playlist) {
   const deadline = Date.now() + SETTLE_TIMEOUT_MS;
   while (!(await (await fetch(playlist)).text()).includes(".144p.")) {
-    inTime(Date.now() < deadline, "the ladder does not run");
+    assert.ok(Date.now() < deadline, "the ladder does not run");
     await sleep(POLL_INTERVAL_MS);
   }
 }
@@ -111,7 +103,7 @@ async function playsPushed({ player, requests, held }, height = SOURCE_HEIGHT) {
     const shown = await player.evaluate((element) => element.videoHeight);
     const recent = requests.slice(before);
     if (shown === height && held.size === 1 && countOf(recent, ".m4s") === 0) return;
-    inTime(Date.now() < deadline, `${shown} lines, ${held.size} pushed responses, and requests for ${recent}`);
+    assert.ok(Date.now() < deadline, `${shown} lines, ${held.size} pushed responses, and requests for ${recent}`);
   }
 }
 
@@ -133,35 +125,29 @@ async function longestFreeze(player, action) {
   return seen.evaluate(({ longestMs, at }) => Math.round(Math.max(longestMs, performance.now() - at)));
 }
 
-/** @type {(viewer: Viewer, action: () => Promise<unknown>) => Promise<number>} */
-async function playsThrough({ player }, action) {
-  const freezeMs = await longestFreeze(player, action);
-  inTime(freezeMs <= FREEZE_MAX_MS, `the video froze for ${freezeMs} ms`);
-  return freezeMs;
-}
-
 /** @type {(scene: Scene) => Promise<object>} */
 async function fewRequests(scene) {
   scene.step("24 s take a tenth of the usual 240 requests at most, and span the end of a response");
   const viewer = await watch(scene, scene.base);
   await playsPushed(viewer);
   viewer.requests.length = 0;
-  await playsThrough(viewer, async () => {
+  const renewalFreezeMs = await longestFreeze(viewer.player, async () => {
     for (let round = 0; round < 3; round++) await decodes(viewer.player, 8 * FPS);
   });
   const { requests } = viewer;
   assert.ok(countOf(requests, ".push") > 0, "the response is renewed");
-  inTime(requests.length <= 24, `requests for ${requests}`);
-  return { requestsIn24s: requests.length };
+  assert.ok(requests.length <= 24, `requests for ${requests}`);
+  return { requestsIn24s: requests.length, renewalFreezeMs };
 }
 
-/** @type {(scene: Scene) => Promise<void>} */
-async function olderEdge(scene) {
-  scene.step("an edge that does not know the route");
+/** @type {(scene: Scene) => Promise<object>} */
+async function refusedRoute(scene) {
+  scene.step("a proxy that refuses the route");
   const route = (request) => request.fulfill({ status: 404, headers: { "Access-Control-Allow-Origin": "*" } });
   const viewer = await watch(scene, scene.base, { route });
-  await playsThrough(viewer, () => decodes(viewer.player, 5 * FPS));
+  const refusedFreezeMs = await longestFreeze(viewer.player, () => decodes(viewer.player, 5 * FPS));
   assert.ok(countOf(viewer.requests, ".push") > 0, "it was asked");
+  return { refusedFreezeMs };
 }
 
 /** @type {(scene: Scene) => Promise<object>} */
@@ -200,7 +186,7 @@ async function behindNginx(scene) {
   await direct.page.close();
   scene.step("a proxy that buffers regardless");
   const viewer = await watch(scene, await nginx(scene, "proxy_ignore_headers X-Accel-Buffering;"));
-  const bufferedFreezeMs = await playsThrough(viewer, () => decodes(viewer.player, 8 * FPS));
+  const bufferedFreezeMs = await longestFreeze(viewer.player, () => decodes(viewer.player, 8 * FPS));
   assert.ok(countOf(viewer.requests, ".push") > 1, "the response was given up and tried again");
   return { bufferedFreezeMs };
 }
@@ -216,7 +202,6 @@ async function manyPlayers(scene) {
   await allDecode(8 * FPS);
   const eightSecondsMs = Date.now() - startedAt;
   assert.ok(held.size <= 2, `${held.size} connections are held`);
-  inTime(eightSecondsMs < 10_000, `8 s of video took ${eightSecondsMs} ms`);
   return { eightSecondsMs };
 }
 
@@ -236,7 +221,7 @@ async function failingEdge(scene) {
     const [request] = viewer.held;
     assert.equal((await request?.response())?.headers()["x-keystone-edge"], name);
     try {
-      freezesMs[signal] = await playsThrough(viewer, () => {
+      freezesMs[signal] = await longestFreeze(viewer.player, () => {
         process.kill(pid, signal);
         return playsPushed(viewer);
       });

@@ -1,5 +1,5 @@
 /** A private stream is recorded: its guests watch it from the start, its owner downloads and deletes it. */
-import { createStream, goLive, open, plays, register } from "./browser.mjs";
+import { createStream, goLive, open, plays, pressControl, register } from "./browser.mjs";
 
 export async function recording({ browser, base, said, step, shot }) {
   const publisher = await open(browser, said, { permissions: ["camera", "microphone"] });
@@ -23,12 +23,10 @@ export async function recording({ browser, base, said, step, shot }) {
   await shot(guest, "recording");
 
   step("go back to live, and rewind");
-  await guest.getByRole("region", { name: "Player" }).hover({ position: { x: 20, y: 20 } });
-  await guest.getByRole("button", { name: "Back to live" }).click();
+  await pressControl(guest, "Back to live");
   await guest.locator('.stage[data-way="webrtc"][data-flowing="true"]').waitFor();
   await plays(guest);
-  await guest.getByRole("region", { name: "Player" }).hover();
-  await guest.getByRole("button", { name: "Rewind" }).click();
+  await pressControl(guest, "Rewind");
   await guest.locator('.stage[data-way="recording"][data-flowing="true"]').waitFor();
   await plays(guest);
   const file = await guest.request.get(await guest.getByRole("link", { name: "Download" }).getAttribute("href"));

@@ -5,7 +5,7 @@
  */
 import assert from "node:assert/strict";
 import { launch, open } from "./browser.mjs";
-import { EXIT_INCONCLUSIVE } from "./interference.mjs";
+import { Faults } from "./faults.mjs";
 import { decodes } from "./site.mjs";
 
 /** The cameras send 10 fps. */
@@ -21,14 +21,21 @@ const recent = process.argv[2];
 const { link, times } = JSON.parse(process.argv[3]);
 const reference = JSON.parse(process.argv[4]);
 const browser = await launch(["--ignore-certificate-errors"]);
+const faults = new Faults();
+faults.watchBrowser(browser);
 const said = [];
+const failures = [];
 try {
   console.log(JSON.stringify(await visit(await openPage())));
 } catch (error) {
-  console.error([error.message, ...said].join("; ").replaceAll("\n", " "));
-  process.exitCode = error.name === "TimeoutError" ? EXIT_INCONCLUSIVE : 1;
+  failures.push(error.message);
 } finally {
   await browser.close();
+}
+failures.push(...(await faults.list()));
+if (failures.length > 0) {
+  console.error([...failures, ...said].join("; ").replaceAll("\n", " "));
+  process.exitCode = 1;
 }
 
 async function openPage() {

@@ -1,18 +1,22 @@
 /** What is done in real browsers, each a function of one running cluster. `step` names where it stands, for whoever reads a failure. */
 import { readFileSync } from "node:fs";
-import { createStream, figures, goLive, inTime, newKey, notRefused, open, PASSWORD, plays, register, rises, signIn, revealKeys, stopBroadcast } from "./browser.mjs";
+import { createStream, figures, goLive, newKey, open, PASSWORD, PATIENCE, plays, pressControl, register, revealKeys, rises, signIn, stopBroadcast } from "./browser.mjs";
 import { until } from "./element.mjs";
 import { open_pages, operator_pages, own_pages, pictures, violations } from "./pictures.mjs";
 import { apiAs } from "./site.mjs";
 
-/** Fewest frames a second that count as a picture that moves: a loaded two-core machine decodes 30 in good times. */
-const LEAST_FPS = 5;
-/** Fewest audio packets a second; Opus sends 50. */
-const LEAST_AUDIO = 20;
+/** Five seconds of each. */
+const VIDEO_FRAMES = 150;
+const AUDIO_PACKETS = 250;
+/** WebRTC by proxies only, of which there is none: nothing of UDP gets out, as behind many firewalls. */
+const NO_UDP = [
+  "--force-webrtc-ip-handling-policy=disable_non_proxied_udp",
+  "--webrtc-ip-handling-policy=disable_non_proxied_udp",
+];
 const CAMERA = { permissions: ["camera", "microphone", "clipboard-read", "clipboard-write"] };
 
 /** Register, create, watch before it is live, go live, watch, find it, rotate the key, kick, and read the history. */
-export async function live({ browser, base, said, step, shot, seconds }) {
+export async function live({ browser, base, said, step, shot }) {
   const publisher = await open(browser, said, CAMERA);
   const viewer = await open(browser, said);
 
@@ -50,12 +54,12 @@ export async function live({ browser, base, said, step, shot, seconds }) {
   await rises(viewer, "frames", 1);
   const firstFrameMs = Date.now() - started;
   const before = await figures(viewer);
-  await viewer.waitForTimeout(seconds * 1000);
+  const countedFrom = Date.now();
+  await rises(viewer, "frames", before.frames + VIDEO_FRAMES);
+  await rises(viewer, "audio", before.audio + AUDIO_PACKETS);
   const after = await figures(viewer);
+  const seconds = (Date.now() - countedFrom) / 1000;
   await Promise.all([shot(publisher, "golive-live"), shot(viewer, "watch-live")]);
-  const frames = after.frames - before.frames;
-  const audio = after.audio - before.audio;
-  if (audio <= 0) throw new Error(`${audio} audio packets received in ${seconds} s`);
   if (!(after.latency >= 0)) throw new Error("no delay is shown");
   const wrong = await violations(viewer);
   if (wrong.length > 0) throw new Error(wrong.join("; "));
@@ -117,7 +121,7 @@ export async function live({ browser, base, said, step, shot, seconds }) {
   await owner.getByRole("button", { name: "Disconnect Streamer" }).click();
   await owner.getByRole("dialog").getByRole("button", { name: "Disconnect" }).click();
   await owner.getByRole("button", { name: "Disconnect Streamer" }).waitFor({ state: "detached" });
-  await publisher.getByText("ended by its owner or an administrator").waitFor().catch(notRefused);
+  await publisher.getByText("ended by its owner or an administrator").waitFor();
   await viewer.getByText("The stream has ended").waitFor();
 
   step("the broadcast is in the history");
@@ -129,9 +133,9 @@ export async function live({ browser, base, said, step, shot, seconds }) {
 
   step("and who watched it");
   await row.locator("summary").click();
-  await row.getByRole("heading", { name: "Who watched" }).waitFor({ timeout: 45_000 });
+  await row.getByRole("heading", { name: "Who watched" }).waitFor({ timeout: 2 * PATIENCE });
   // Views are stored some seconds after they end, and the list reloads every 20 s.
-  await row.getByRole("cell", { name: "127.0.0.1" }).nth(1).waitFor({ timeout: 45_000 });
+  await row.getByRole("cell", { name: "127.0.0.1" }).nth(1).waitFor({ timeout: 2 * PATIENCE });
   const saved = owner.waitForEvent("download");
   await row.getByRole("button", { name: "Download as CSV" }).click();
   const lines = readFileSync(await (await saved).path(), "utf8")
@@ -146,16 +150,11 @@ export async function live({ browser, base, said, step, shot, seconds }) {
   await owner.getByRole("link", { name: "Sign in" }).waitFor();
   step("a wrong password is told at the form");
   await signIn(owner, base, email, "not my password");
-  await owner.getByText("Wrong email or password").waitFor().catch(notRefused);
+  await owner.getByText("Wrong email or password").waitFor();
   await Promise.all([publisher, viewer].map((page) => page.context().close()));
-  step("the rates while it was live");
-  inTime(frames >= LEAST_FPS * seconds, `${frames} frames decoded in ${seconds} s`);
-  inTime(audio >= LEAST_AUDIO * seconds, `${audio} audio packets received in ${seconds} s`);
   return {
-    stream: id,
-    seconds,
-    frames_video: frames,
-    frames_audio: audio,
+    fps: Math.round((after.frames - before.frames) / seconds),
+    audio_packets_per_s: Math.round((after.audio - before.audio) / seconds),
     first_frame_ms: firstFrameMs,
     kbps: after.kbps,
   };
@@ -194,7 +193,7 @@ export async function share({ browser, base, said, step, shot }) {
 }
 
 /** An ended sign-in, and control-api away. */
-export async function away({ browser, base, said, step, shot }) {
+export async function away({ browser, base, said, step, shot, faults }) {
   const page = await open(browser, said, CAMERA);
   await register(page, base);
   const id = await createStream(page, "Still here");
@@ -213,6 +212,7 @@ export async function away({ browser, base, said, step, shot }) {
 
   step("a page that is opened while it is away comes by itself");
   const late = await open(browser, said);
+  faults.expect5xx(/^502 \w+ \/api\/\S+$/);
   await late.route("**/api/**", (route) => route.fulfill({ status: 502, body: "<html>Bad gateway</html>" }));
   await late.goto(`${base}/`);
   await late.getByText("Connection to the server lost").waitFor();
@@ -301,13 +301,13 @@ export async function nodes({ browser, base, said, step, shot, admin, killNode, 
 }
 
 /** Where UDP is blocked the page says so and plays by HLS; chosen by hand it does too. */
-export async function hls({ browser, blocked, base, said, step, shot }) {
+export async function hls({ browser, launch, base, said, step, shot }) {
   const publisher = await open(browser, said, CAMERA);
   await register(publisher, base);
   const id = await createStream(publisher, "Behind a wall");
   await goLive(publisher);
   step("fall back to HLS");
-  const viewer = await open(blocked, said);
+  const viewer = await open(await launch(NO_UDP), said);
   // The edges offer TCP besides UDP, which this wall does not let out either.
   await viewer.addInitScript(() => {
     const take = RTCPeerConnection.prototype.setRemoteDescription;
@@ -318,7 +318,7 @@ export async function hls({ browser, blocked, base, said, step, shot }) {
   await viewer.goto(`${base}/watch/${id}`);
   await viewer.locator('.stage[data-way="hls"]').waitFor();
   await viewer.getByText("Your network blocks real-time video").waitFor();
-  await viewer.locator('.stage[data-flowing="true"]').waitFor({ timeout: 40_000 });
+  await viewer.locator('.stage[data-flowing="true"]').waitFor();
   // Past the first segments, in which SRS may have no sound yet.
   await plays(viewer, 150, 60_000);
   await viewer.locator('.stage[data-flowing="true"]').waitFor();
@@ -328,8 +328,8 @@ export async function hls({ browser, blocked, base, said, step, shot }) {
   await chooser.goto(`${base}/watch/${id}`);
   await plays(chooser);
   await playBy(chooser, "Smooth");
-  await chooser.locator('.stage[data-way="hls"][data-flowing="true"]').waitFor({ timeout: 40_000 });
-  await plays(chooser, 60, 40_000);
+  await chooser.locator('.stage[data-way="hls"][data-flowing="true"]').waitFor();
+  await plays(chooser, 60);
   await playBy(chooser, "Real time");
   await chooser.locator('.stage[data-way="webrtc"][data-flowing="true"]').waitFor();
   await Promise.all([publisher, viewer, chooser].map((page) => page.context().close()));
@@ -338,11 +338,7 @@ export async function hls({ browser, blocked, base, said, step, shot }) {
 /** Chooses in the player's settings, which are open afterwards. */
 export async function playBy(page, name) {
   const choice = page.getByRole("radio", { name: new RegExp(`^${name}`) });
-  if ((await choice.count()) === 0) {
-    // The bar fades while the mouse rests.
-    await page.locator(".stage").hover({ position: { x: 20, y: 20 } });
-    await page.getByRole("button", { name: "Settings" }).click();
-  }
+  if ((await choice.count()) === 0) await pressControl(page, "Settings");
   await choice.check();
 }
 

@@ -1,6 +1,6 @@
 /** An owner limits a stream to one site in its settings. The iframe and the element play there, and nowhere else. */
 import assert from "node:assert/strict";
-import { createStream, goLive, notRefused, open, register } from "./browser.mjs";
+import { createStream, goLive, open, register } from "./browser.mjs";
 import { decodes, serve } from "./site.mjs";
 
 export async function sites({ browser, base, said, step, shot }) {
@@ -36,7 +36,7 @@ export async function sites({ browser, base, said, step, shot }) {
   await page.frames()[1].waitForFunction(() => document.querySelector("video").videoWidth > 0);
   step("another site does not");
   await page.goto("http://other.localhost/");
-  await page.frameLocator("iframe").getByText("can't be played on this site").waitFor().catch(notRefused);
+  await page.frameLocator("iframe").getByText("can't be played on this site").waitFor();
   await shot(page, "sites-refused");
   const answer = (type) =>
     page.evaluate(
@@ -56,7 +56,7 @@ export async function sites({ browser, base, said, step, shot }) {
   await page.goto(listed);
   await decodes(page.locator("keystone-player"));
   await page.goto(unlisted);
-  await page.waitForFunction(() => document.querySelector("keystone-player").error).catch(notRefused);
-  await page.getByText("can't be played on this site").waitFor().catch(notRefused);
+  await page.waitForFunction(() => document.querySelector("keystone-player").error);
+  await page.getByText("can't be played on this site").waitFor();
   assert.equal(await page.locator("keystone-player").evaluate((player) => player.videoWidth), 0);
 }

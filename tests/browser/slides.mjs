@@ -14,8 +14,6 @@ const PROBES = [
   [0.3, 0.92],
   [0.77, 0.92],
 ];
-/** HLS is some seconds behind. */
-const SEEN_TIMEOUT_MS = 40_000;
 
 const SLIDE = `<title>${SLIDES_TITLE}</title>
 <body style="margin: 8vh 8vw; color: white; font: 4vh/1.7 sans-serif">
@@ -85,7 +83,7 @@ export function sees(page, main, corner = main) {
   return page.waitForFunction(
     ([probes, wanted]) => probes.every((probe, index) => window.colourName(window.pixels(probe)) === wanted[index]),
     [PROBES, [main, corner]],
-    { polling: 200, timeout: SEEN_TIMEOUT_MS },
+    { polling: 200 },
   );
 }
 

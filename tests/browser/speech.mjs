@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { execFileSync, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { goLive, launch, open, plays, signIn, stopBroadcast } from "./browser.mjs";
+import { goLive, open, plays, signIn, stopBroadcast } from "./browser.mjs";
 import { until } from "./element.mjs";
 import { shows } from "./player.mjs";
 import { account } from "./site.mjs";
@@ -24,7 +24,7 @@ export function startWorker(args, credentials) {
   });
 }
 
-export async function speech({ browser, base, said, step, shot, folder }) {
+export async function speech({ browser, launch, base, said, step, shot, folder }) {
   const api = await account(base);
   const { stream, stream_key: key } = await api("POST", "streams", {
     title: "Town hall",
@@ -77,8 +77,7 @@ export async function speech({ browser, base, said, step, shot, folder }) {
     assert.equal(worker.exitCode, null);
     for (const secret of Object.values(credentials)) assert.ok(!log().includes(secret));
   } finally {
-    said.unshift(log());
+    said.push(log());
     worker.kill();
-    await speaker.close();
   }
 }

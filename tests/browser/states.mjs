@@ -1,5 +1,5 @@
 /** What people see of the player and the studio while something is not there yet, or not as it should be: pictures of each state, and axe's verdict. */
-import { cameraOn, createStream, goLive, open, plays, register, stopBroadcast } from "./browser.mjs";
+import { cameraOn, createStream, goLive, open, plays, pressControl, register, stopBroadcast } from "./browser.mjs";
 import { look } from "./pictures.mjs";
 
 const CAMERA = { permissions: ["camera", "microphone"] };
@@ -76,8 +76,7 @@ export async function states({ browser, base, said, step, folder }) {
   await goLive(publisher);
   await plays(viewer);
   await see(publisher, "golive-live");
-  await viewer.getByRole("region", { name: "Player" }).hover({ position: { x: 20, y: 20 } });
-  await viewer.getByRole("button", { name: "Settings" }).click();
+  await pressControl(viewer, "Settings");
   await viewer.getByRole("checkbox", { name: "Stats for nerds" }).check();
   await see(viewer, "player-settings");
   await viewer.keyboard.press("Escape");
@@ -103,8 +102,7 @@ export async function states({ browser, base, said, step, folder }) {
   await blocked.getByText("Your network blocks real-time video").waitFor();
   await plays(blocked, 15, 60_000);
   await see(blocked, "player-behind");
-  await blocked.getByRole("region", { name: "Player" }).hover({ position: { x: 20, y: 20 } });
-  await blocked.getByRole("button", { name: "Settings" }).click();
+  await pressControl(blocked, "Settings");
   await blocked.getByRole("radio", { name: /^Real time/ }).check();
   await blocked.locator('[data-code="media-blocked"]').waitFor({ timeout: 60_000 });
   await see(blocked, "player-blocked");

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { open } from "./browser.mjs";
-import { startCluster } from "./cluster.mjs";
 import { pattern } from "./pattern.mjs";
 import { violations } from "./pictures.mjs";
 import { near, PHONE, prepare, press, shows } from "./player.mjs";
@@ -19,7 +18,7 @@ const ZONE = { timezoneId: "Europe/Berlin" };
 
 /**
  * @typedef {import("playwright-core").Page} Page
- * @typedef {import("./dropout.mjs").Run} Run
+ * @typedef {import("./fixtures.mjs").Run} Run
  */
 
 /** @type {(ms: number) => string} The normalized value of a `datetime-local` input. */
@@ -32,37 +31,33 @@ async function goTo(page, value) {
   await page.getByRole("button", { name: "Go", exact: true }).click();
 }
 
-/** @type {(shared: Run) => Promise<object>} */
-export async function timeline(shared) {
-  const cluster = await startCluster([], { RECORDING_ROLLOVER_SECONDS: String(ROLLOVER_S) });
-  try {
-    const run = { ...shared, ...cluster };
-    const { id, owner, publish, end } = await prepare(run);
-    const flv = pattern(150, "-g 50");
-    publish(flv);
-    const page = await open(run.browser, run.said, ZONE);
-    const kbps = await rewind(run, page, id);
+/** @type {(tools: import("./fixtures.mjs").Tools) => Promise<object>} */
+export async function timeline(tools) {
+  const cluster = await tools.startCluster([], { RECORDING_ROLLOVER_SECONDS: String(ROLLOVER_S) });
+  const run = { ...tools, ...cluster };
+  const { id, owner, publish, end } = await prepare(run);
+  const flv = pattern(150, "-g 50");
+  publish(flv);
+  const page = await open(run.browser, run.said, ZONE);
+  const kbps = await rewind(run, page, id);
 
-    run.step("a second broadcast follows a gap");
-    const spans = async () => (await (await fetch(`${run.base}/api/v1/streams/${id}/timeline`)).json()).spans;
-    await press(page, "End");
-    await end();
-    await page.getByText("The stream has ended").waitFor();
-    await retention(run, owner, id);
-    const first = await spans();
-    publish(flv);
-    await shows(page, "webrtc", (seconds) => seconds > 10 && seconds < 25);
-    await owner.goto(`${run.base}/streams/${id}/recordings`);
-    await owner.getByText("1 gap in the last 7 days").click();
-    await owner.getByText("The stream was offline.").waitFor();
-    await end();
-    await owner.close();
-    await byClock(run, page, Date.parse(first[0].from), Date.parse(first.at(-1).to));
-    await page.close();
-    return { kbps, heap: await history(run, id, first) };
-  } finally {
-    await cluster.stop();
-  }
+  run.step("a second broadcast follows a gap");
+  const spans = async () => (await (await fetch(`${run.base}/api/v1/streams/${id}/timeline`)).json()).spans;
+  await press(page, "End");
+  await end();
+  await page.getByText("The stream has ended").waitFor();
+  await retention(run, owner, id);
+  const first = await spans();
+  publish(flv);
+  await shows(page, "webrtc", (seconds) => seconds > 10 && seconds < 25);
+  await owner.goto(`${run.base}/streams/${id}/recordings`);
+  await owner.getByText("1 gap in the last 7 days").click();
+  await owner.getByText("The stream was offline.").waitFor();
+  await end();
+  await owner.close();
+  await byClock(run, page, Date.parse(first[0].from), Date.parse(first.at(-1).to));
+  await page.close();
+  return { kbps, heap: await history(run, id, first) };
 }
 
 /** @type {(run: Run, page: Page, id: string) => Promise<number>} Returns the playlist traffic of a rewound viewer. */

@@ -14,7 +14,6 @@ const ANSWER_TIMEOUT_MS = 60_000;
 /**
  * @typedef {object} View
  * @property {(url: string) => Promise<void>} open
- * @property {() => Promise<void>} restart replaces a browser that hangs
  * @property {(state: DocumentVisibilityState) => Promise<void>} setVisibility
  * @property {<A, R>(work: string | ((argument: A) => R), argument?: A) => Promise<Awaited<R>>} evaluate
  * @property {() => (x: number, y: number) => boolean} readScreen tells which pixels are bright now
@@ -88,8 +87,7 @@ export async function withWebkit(prepare, use) {
     const display = `:${await screen.read()}`;
     await until("a sound server", () => existsSync(`${home}/audio`));
     // Only the system's Python has the bindings.
-    const launch = () => start("/usr/bin/python3", [VIEW, `(${prepare})()`], { ...env, DISPLAY: display });
-    browser = launch();
+    browser = start("/usr/bin/python3", [VIEW, `(${prepare})()`], { ...env, DISPLAY: display });
     /** @param {object} command */
     const ask = async (command) => {
       browser.write(JSON.stringify(command));
@@ -99,10 +97,6 @@ export async function withWebkit(prepare, use) {
     };
     await use({
       open: (url) => ask({ open: url }),
-      async restart() {
-        await browser.stop();
-        browser = launch();
-      },
       setVisibility: (state) => ask({ shown: state === "visible" }),
       evaluate: (work, argument) => ask({ run: `return (await (${work})(${JSON.stringify(argument)})) ?? null` }),
       readScreen: () => brightPixels(readFileSync(`${home}/Xvfb_screen0`)),

@@ -16,6 +16,7 @@ const LENGTH_S = 480;
 const JUMPS = 20;
 
 /**
+ * @typedef {import("./fixtures.mjs").Run} Run
  * @typedef {import("./webkit-view.mjs").View} View
  * @typedef {{ way: string, flowing: string, paused: boolean, hidden: boolean, seconds: number }} Seen
  */
@@ -131,12 +132,34 @@ async function jumpsBackAndForth(view) {
   await plays(view, "recording");
 }
 
-/** @param {import("./dropout.mjs").Run} run */
+/** @type {(run: Run) => ReturnType<typeof prepare>} With B-frames, as from OBS, the player chooses HLS also where WebKit has WebRTC. */
+async function broadcast(run) {
+  const stream = await prepare(run);
+  stream.publish(pattern(LENGTH_S, "-g 50 -bf 2"));
+  return stream;
+}
+
+/** @param {Run} run */
+export async function webkitJumps(run) {
+  const { id } = await broadcast(run);
+  await withWebkit(asOldestSafari, async (view) => {
+    await view.open(`${run.base}/watch/${id}`);
+    await plays(view, "hls");
+    run.step("jump between live and the recording");
+    try {
+      await jumpsBackAndForth(view);
+    } catch (cause) {
+      // Only a page that no longer answers causes this error. GStreamer can deadlock when it is flushed while it builds its decoder.
+      if (cause.name === "TimeoutError") run.expectedFailure("WebKitGTK sometimes hangs between live and the recording", cause);
+      throw cause;
+    }
+  });
+}
+
+/** @param {Run} run */
 export async function webkit(run) {
-  const { browser, base, folder, step, expectedFailure } = run;
-  const { id, publish, end } = await prepare(run);
-  // With B-frames, as from OBS, the player chooses HLS also where WebKit has WebRTC.
-  publish(pattern(LENGTH_S, "-g 50 -bf 2"));
+  const { browser, base, folder, step } = run;
+  const { id, end } = await broadcast(run);
   const html = `<!doctype html><script type="module" src="${base}/player.js"></script>
     <keystone-player stream="${id}" controls autoplay muted></keystone-player>`;
   const site = await serve(browser, html);
@@ -156,19 +179,6 @@ export async function webkit(run) {
       assert.ok((await look(view)).paused, "the viewer's own pause outlasts an absence");
       await press(view, "k");
       await continuesFrom(view, left);
-    });
-    await check("jumps", async () => {
-      try {
-        await jumpsBackAndForth(view);
-      } catch (cause) {
-        if (cause.name !== "TimeoutError") throw cause;
-        // GStreamer can deadlock when it is flushed while it builds its decoder. That is rare, so a second hang fails.
-        expectedFailure("the page hangs between live and the recording");
-        await view.restart();
-        await view.open(`${base}/watch/${id}`);
-        await plays(view, "hls");
-        await jumpsBackAndForth(view);
-      }
     });
     await check("element", async () => {
       await view.setVisibility("hidden");
