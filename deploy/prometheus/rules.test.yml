@@ -469,8 +469,6 @@ tests:
         values: '0+15x300'
       - series: 'keystone_control_job_last_run_seconds{exported_job="prune",job="control-api",instance="c0"}'
         values: '0x239 3600x61'
-      - series: 'keystone_control_job_last_run_seconds{exported_job="issuers",job="control-api",instance="c0"}'
-        values: '0x239 3600x61'
       - series: 'keystone_edge_http_requests_total{job="edge-gateway",route="whip",status="503"}'
         values: '0+1x300'
       - series: 'keystone_edge_http_requests_total{job="edge-gateway",route="whip",status="201"}'

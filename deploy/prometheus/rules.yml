@@ -115,10 +115,10 @@ groups:
         annotations:
           summary: "A limit has made a process omit entries."
           runbook_url: "{{ $externalLabels.keystone_url }}/docs/alerts.html#keystonetruncated"
-      # prune and issuers have their turn once an hour: two and a half are a turn that failed and the next.
+      # prune has its turn once an hour: two and a half are a turn that failed and the next.
       - alert: KeystoneJobStuck
         expr: >-
-          time() - min by (job, instance, exported_job) (keystone_control_job_last_run_seconds{exported_job!~"prune|issuers"}) > 300 or time() - min by (job, instance, exported_job) (keystone_control_job_last_run_seconds{exported_job=~"prune|issuers"}) > 9000
+          time() - min by (job, instance, exported_job) (keystone_control_job_last_run_seconds{exported_job!="prune"}) > 300 or time() - min by (job, instance, exported_job) (keystone_control_job_last_run_seconds{exported_job="prune"}) > 9000
         for: 1m
         labels: { severity: warning }
         annotations:

@@ -123,7 +123,7 @@ spec:
             runbook_url: "{{ $externalLabels.keystone_url }}/docs/alerts.html#keystonetruncated"
         - alert: KeystoneJobStuck
           expr: >-
-            time() - min by (job, instance, exported_job) (keystone_control_job_last_run_seconds{exported_job!~"prune|issuers"}) > 300 or time() - min by (job, instance, exported_job) (keystone_control_job_last_run_seconds{exported_job=~"prune|issuers"}) > 9000
+            time() - min by (job, instance, exported_job) (keystone_control_job_last_run_seconds{exported_job!="prune"}) > 300 or time() - min by (job, instance, exported_job) (keystone_control_job_last_run_seconds{exported_job="prune"}) > 9000
           for: 1m
           labels: { severity: warning }
           annotations:
