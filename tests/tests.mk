@@ -73,7 +73,7 @@ step-rust-slowest:
 step-web:
 	@npm --prefix web run --silent test -- --reporter default --reporter junit --outputFile ../$(REPORTS)/web.xml
 step-python:
-	@$(PYTEST) tests --ignore tests/trials
+	@$(PYTEST) tests -n 2 --ignore tests/trials
 step-browser:
 	@npm --prefix web run --silent e2e
 step-trials:
