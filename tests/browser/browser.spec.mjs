@@ -2,8 +2,10 @@
 import { SCENARIOS } from "./catalog.mjs";
 import { test, testOnSharedCluster } from "./fixtures.mjs";
 
+const UNMEASURED_SECONDS = 240;
+
 /** A busy machine can be several times slower, and a failing wait should report itself before the test's time is up. */
-const timeoutMs = (usualSeconds) => 1000 * (180 + 4 * usualSeconds);
+const timeoutMs = (usualSeconds = UNMEASURED_SECONDS) => 1000 * (180 + 4 * usualSeconds);
 
 /** A scenario may return measurements, which are reported and not judged. */
 function annotate(figures, testInfo) {

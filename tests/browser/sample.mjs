@@ -2,8 +2,8 @@
 import { hash } from "node:crypto";
 
 const DRAWS = 3;
-/** For all scenarios of the run, by their usual times. The rest of seven minutes is for the shared cluster's start, and for slower runs. */
-const BUDGET_SECONDS = 370;
+/** For all scenarios of the run, by their usual times. The rest of seven minutes is for starting and stopping the shared cluster. */
+const BUDGET_SECONDS = 400;
 
 /** @type {(text: string) => number} */
 export function parseSeed(text) {
