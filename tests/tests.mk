@@ -99,7 +99,7 @@ shard-rust: test-prepare step-lint $(QUICK_STEPS) step-rust
 shard-slowest: test-prepare step-rust-slowest
 shard-fuzz: fuzz
 shard-browser: export KEYSTONE_BIN := $(OPTIMISED)/keystone
-shard-browser: web build-optimised step-browser
+shard-browser: web build-optimised setup-webkit step-browser
 shard-python-%: web build-optimised
 	@KEYSTONE_PROGRAMS=$(OPTIMISED) KEYSTONE_SHARD=$*/$(words $(PYTHON_SHARDS)) $(MAKE) --no-print-directory step-python
 shard-trials-%: web build-optimised
