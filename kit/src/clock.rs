@@ -1,8 +1,12 @@
 //! The wall clock, in the units Keystone uses. Sans-I/O code takes these values as inputs.
 
 mod correction;
+#[cfg(feature = "testing")]
+mod frozen;
 
 pub use correction::{CHECK_INTERVAL, check};
+#[cfg(feature = "testing")]
+pub use frozen::Frozen;
 
 use std::{
     sync::atomic::{AtomicI64, Ordering},
@@ -19,7 +23,7 @@ pub fn correction_ms() -> i64 {
 /// Time since the Unix epoch. Zero if the clock is set before that.
 pub fn since_epoch() -> Duration {
     #[cfg(feature = "testing")]
-    if let Some(time) = crate::testing::FrozenClock::time() {
+    if let Some(time) = Frozen::time() {
         return time;
     }
     let host = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();

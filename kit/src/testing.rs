@@ -1,4 +1,4 @@
-//! Test support (feature `testing`): a Redis per test, the shared PostgreSQL of `make test`, a count of panics, and a frozen clock.
+//! Test support (feature `testing`): a Redis per test, the shared PostgreSQL of `make test`, and a count of panics.
 //!
 //! Everything here may panic, because a test cannot run without its store. nextest gives each test its own process.
 use std::{
@@ -8,7 +8,7 @@ use std::{
     process::{Child, Command, Stdio},
     sync::{
         Once,
-        atomic::{AtomicU32, AtomicU64, Ordering},
+        atomic::{AtomicU32, Ordering},
     },
     time::{Duration, Instant},
 };
@@ -245,30 +245,6 @@ impl NoPanics {
 impl Drop for NoPanics {
     fn drop(&mut self) {
         assert!(std::thread::panicking() || self.take() == 0, "a task or thread has panicked");
-    }
-}
-
-/// Zero while the clock runs.
-static FROZEN_MS: AtomicU64 = AtomicU64::new(0);
-
-/// Stops [`crate::clock`] in this process until it is dropped, so that a test of a rate need not outrun it.
-#[derive(Debug)]
-pub struct FrozenClock(());
-
-impl FrozenClock {
-    pub fn now() -> Self {
-        FROZEN_MS.store(crate::clock::unix_ms(), Ordering::Relaxed);
-        Self(())
-    }
-
-    pub(crate) fn time() -> Option<Duration> {
-        Some(Duration::from_millis(FROZEN_MS.load(Ordering::Relaxed))).filter(|time| !time.is_zero())
-    }
-}
-
-impl Drop for FrozenClock {
-    fn drop(&mut self) {
-        FROZEN_MS.store(0, Ordering::Relaxed);
     }
 }
 

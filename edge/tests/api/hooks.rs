@@ -174,7 +174,7 @@ async fn bad_bodies_and_floods_are_bounded() {
     assert_ne!(world.code("on_publish", "c1", &long).await, 0, "too long for the journal");
     let other = body("on_publish", "c1", &format!("?kst={}", ticket(Role::Publish, 1, 1, 30)));
     assert_ne!(world.post_hook("/v1/hooks/srs/n1/n1des3cret", &other).await.1, YES, "under another's name");
-    let _clock = kit::testing::FrozenClock::now();
+    let _clock = kit::clock::Frozen::now();
     let beats = (0..400).map(|_| world.post_hook("/v1/hooks/heartbeat/n0/n0des3cret", "{}"));
     let answers: Vec<_> = stream::iter(beats).buffer_unordered(50).collect().await;
     assert_eq!(answers.iter().filter(|(status, _)| *status == 429).count(), 200, "all beyond the burst");
