@@ -198,14 +198,15 @@ async fn a_viewer_that_does_not_read_is_cut_and_holds_nobody_up() {
 
 /// Waits until the kernel has nothing left of the edge's end of a connection. A client that reads nothing cannot tell.
 pub(crate) async fn until_closed(client: &TcpStream) {
-    until("the edge's socket is closed", || async { !is_open(client.local_addr().unwrap().port()) }).await;
+    until("the edge's socket is closed", || async { !is_open(client) }).await;
 }
 
-/// Whether a socket has this port as its peer.
-fn is_open(client_port: u16) -> bool {
-    let peer = format!("0100007F:{client_port:04X}");
-    let sockets = std::fs::read_to_string("/proc/net/tcp").unwrap();
-    sockets.lines().any(|line| line.split_whitespace().nth(2) == Some(&peer))
+/// Both ports must match, because other tests leave sockets in TIME-WAIT that had the same client port.
+fn is_open(client: &TcpStream) -> bool {
+    // A connection that the edge has reset has no peer.
+    let Ok(edge) = client.peer_addr() else { return false };
+    let ends = format!("0100007F:{:04X} 0100007F:{:04X}", edge.port(), client.local_addr().unwrap().port());
+    std::fs::read_to_string("/proc/net/tcp").unwrap().contains(&ends)
 }
 
 #[actix_web::test]
@@ -215,7 +216,7 @@ async fn the_socket_of_a_kicked_viewer_is_closed_although_it_reads_nothing() {
     let mut socket = TcpStream::connect(("127.0.0.1", world.port())).await.unwrap();
     socket.write_all(b"GET /live/cam.flv HTTP/1.1\r\nHost: edge\r\n\r\n").await.unwrap();
     socket.read_exact(&mut [0; 64]).await.unwrap();
-    assert!(is_open(socket.local_addr().unwrap().port()));
+    assert!(is_open(&socket));
     let id = world.lease_ids(0)[0];
     // By then, the first viewer has been sent more than its buffers take.
     read(&mut world.get(0, "/live/cam.flv").await, 8_000_000).await;
