@@ -170,9 +170,6 @@ async fn serve(config: Config) -> anyhow::Result<()> {
 
 /// Migrates the database and generates missing secrets.
 pub async fn set_up(config: &Config) -> anyhow::Result<()> {
-    if !config.is_srt_encryption_decided {
-        crate::store::encrypted_nodes::ensure_none(&config.database_url_direct).await.context("migrate")?;
-    }
     crate::upgrade::prepare(config).await.context("migrate")?;
     let applied = migrate(&config.database_url_direct).await.context("migrate")?;
     secrets::ensure(&direct(config)?, &Sealer::of(&config.jwt)).await?;

@@ -3,7 +3,7 @@
 mod mail;
 mod oidc;
 mod site;
-mod srt;
+pub(crate) mod srt;
 
 use crate::{domain::account::Email, mail::Mailer};
 use kit::{

@@ -1,6 +1,9 @@
 //! What must hold before the database is migrated to a new minor version.
 
-use crate::{config::Config, store::encrypted_nodes::STEP};
+use crate::{
+    config::{Config, srt::ENCRYPTION_STEP},
+    store::encrypted_nodes,
+};
 use anyhow::Context as _;
 use kit::kv::{Cmd, Kv, KvError, Redis};
 use proto::{
@@ -27,7 +30,7 @@ pub enum Refusal {
         .0.join(", ")
     )]
     Running(Vec<String>),
-    #[error("edges no longer relay SRT to the nodes marked srt_encrypted ({}). {STEP}", .0.join(", "))]
+    #[error("edges no longer relay SRT to the nodes marked srt_encrypted ({}). {ENCRYPTION_STEP}", .0.join(", "))]
     EncryptedNodes(Vec<String>),
 }
 
@@ -44,6 +47,10 @@ type Entries = BTreeMap<String, Entry>;
 /// Does nothing for an empty database or a patch release, and needs no Redis then.
 pub async fn prepare(config: &Config) -> anyhow::Result<()> {
     let client = kit::pg::direct(&config.database_url_direct).await.map_err(anyhow::Error::msg)?;
+    let encrypted = encrypted_nodes::list(&client).await?;
+    if !encrypted.is_empty() && !config.is_srt_encryption_decided {
+        return Err(Refusal::EncryptedNodes(encrypted).into());
+    }
     match kit::pg::cluster_version(&client).await?.map(MinorVersion::require_own) {
         None | Some(Ok(())) => return Ok(()),
         Some(Err(newer @ OtherVersion::Newer(_))) => return Err(Refusal::Newer(newer).into()),
