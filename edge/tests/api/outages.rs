@@ -23,6 +23,9 @@ async fn live(visibility: Visibility) -> World {
     let world = World::start().await;
     world.truth.add_stream("cam", visibility);
     world.truth.live_on(world.node(), "cam", 1);
+    // A crash of Redis would lose the event if it were still on its way.
+    let is_placed = || async { world.broker(0).cluster.replica.placements(|all| all.get(&cam()).is_some()) };
+    until("the edge knows that it is live", is_placed).await;
     world
 }
 

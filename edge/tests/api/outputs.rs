@@ -74,7 +74,8 @@ impl Restream {
     /// Points the output at a server, and accepts the edge's connection with this key.
     async fn send_to(&self, server: &TcpListener, key: &str) -> Platform {
         let url = format!("rtmp://{}/live", server.local_addr().unwrap());
-        let output = json!({ "id": uuid::Uuid::nil(), "stream": "cam", "url": url, "stream_key": key });
+        let output =
+            json!({ "id": uuid::Uuid::nil(), "stream": "cam", "url": url, "stream_key": key, "not_before_ms": 0 });
         self.control.lock().unwrap().work = vec![output];
         Platform::accept(server, key).await
     }

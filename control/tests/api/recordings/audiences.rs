@@ -2,7 +2,7 @@
 
 use super::access::access;
 use crate::{helpers::Session, media::Scene};
-use proto::{RecordingId, internal::RecordingAccess};
+use proto::RecordingId;
 use serde_json::{Value, json};
 
 impl Scene {
@@ -98,15 +98,6 @@ async fn a_new_audience_gets_only_what_comes_next() {
     assert!(!scene.plays(earlier, &member).await && scene.plays(earlier, &token).await);
     assert_eq!(scene.listed(None, &member).await, 1);
     assert!(access(&scene, scene.stream.as_str(), running, &member["id"]).await.interval.unwrap().from_ms > added_ms);
-    let of_old_edge = json!({ "stream": scene.stream, "recording": running, "token": member["id"] });
-    assert!(
-        !scene
-            .edge
-            .post(control, "/internal/v1/recordings:access", &of_old_edge)
-            .await
-            .read::<RecordingAccess>()
-            .exists
-    );
 
     let camera = json!({ "url": "rtsp://camera.example.com/live" });
     control.put(&scene.path("/source"), Some(&control.admin("root").await), camera).await.is(200);

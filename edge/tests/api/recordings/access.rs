@@ -95,6 +95,8 @@ async fn expect(
         .map(|file| (format!("/live/cam/{id}{file}"), recorded));
     for (path, statuses) in live.into_iter().chain(recorded) {
         for (column, query) in queries.iter().enumerate() {
+            // A viewer value belongs to a media playlist.
+            let path = if query.starts_with("v=") { path.replace("cam.m3u8", "cam.ts.m3u8") } else { path.clone() };
             // A live segment takes only viewer values.
             let ignored = (path.ends_with(live_segment) || path.ends_with(&subtitles)) && query.starts_with("token");
             let expected = statuses[if ignored { 0 } else { column }];
