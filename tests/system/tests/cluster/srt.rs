@@ -30,8 +30,10 @@ pub(crate) fn edge(up: &Up, i: u16) -> SocketAddr {
 }
 
 pub(crate) fn url(at: SocketAddr, query: &str, stream_id: &str) -> String {
+    // FFmpeg's default of 3 s includes admission, which can take longer on a busy machine.
+    let timeout_ms = crate::support::PATIENCE.as_millis();
     // `#` would begin a fragment.
-    format!("srt://{at}?{query}streamid={}", stream_id.replace('#', "%23"))
+    format!("srt://{at}?connect_timeout={timeout_ms}&{query}streamid={}", stream_id.replace('#', "%23"))
 }
 
 async fn fresh(up: &Up, visibility: Visibility) -> (StreamId, String) {
