@@ -9,9 +9,8 @@ from harness import environment
 from harness.environment import ROOT
 
 PROGRAM = environment.programs_folder() / "keystone-trials"
-ALWAYS = ["chaos --only node", "hosts --only edge-killed"]
-# How many lines that start like this are drawn. The others run only in full.
-DRAWN = {"matrix": 1, "hostile": 1}
+# `make prove` runs these, and `make release-check` all.
+ALWAYS = ["chaos --only node"]
 WITHOUT_SRS = ("chaos", "drill", "hostile", "players")
 
 
@@ -19,8 +18,7 @@ def marks(line):
     if not line.startswith(WITHOUT_SRS):
         yield pytest.mark.srs
     if line not in ALWAYS:
-        group = next((group for group in DRAWN if line.startswith(group)), None)
-        yield pytest.mark.drawn(group, DRAWN[group]) if group else pytest.mark.release
+        yield pytest.mark.release
 
 
 def pytest_generate_tests(metafunc):
