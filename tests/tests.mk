@@ -24,7 +24,7 @@ STEPS = rm -rf $(REPORTS); mkdir -p $(REPORTS); $(MAKE) --no-print-directory --k
 	python3 -B tests/harness/summary.py $(REPORTS) "$(MEDIA)"; exit $$status
 
 QUICK_STEPS := step-rust-quick step-web
-OTHER_STEPS := step-lint step-rust step-python step-browser step-trials
+OTHER_STEPS := step-lint step-rust step-python step-browser
 
 .PHONY: test prove prove-rest release-check check trial sim fuzz test-prepare test-setup test-build needs-srs
 

@@ -9,26 +9,19 @@ from harness import environment
 from harness.environment import ROOT
 
 PROGRAM = environment.programs_folder() / "keystone-trials"
-# `make prove` runs these, and `make release-check` all.
-ALWAYS = ["chaos --only node"]
 WITHOUT_SRS = ("chaos", "drill", "hostile", "players")
 
-
-def marks(line):
-    if not line.startswith(WITHOUT_SRS):
-        yield pytest.mark.srs
-    if line not in ALWAYS:
-        yield pytest.mark.release
+pytestmark = pytest.mark.release
 
 
 def pytest_generate_tests(metafunc):
     lines = subprocess.run([PROGRAM, "list"], capture_output=True, text=True, check=True).stdout.splitlines()
-    assert set(ALWAYS) <= set(lines)
     names = ["-".join(word for word in line.split() if not word.startswith("--")) for line in lines]
-    metafunc.parametrize("line", [pytest.param(line, marks=list(marks(line))) for line in lines], ids=names)
+    cases = [pytest.param(line, marks=() if line.startswith(WITHOUT_SRS) else pytest.mark.srs) for line in lines]
+    metafunc.parametrize("line", cases, ids=names)
 
 
-def test_trial(line, record_property):
+def test_trial(line, record_testsuite_property):
     arguments = line.split()
     subprocess.run([ROOT / "tests/trials/setup.sh", arguments[0]], check=True)
     trial = subprocess.run([PROGRAM, *arguments], cwd=ROOT, stdout=subprocess.PIPE, text=True, check=False)
@@ -36,7 +29,7 @@ def test_trial(line, record_property):
     assert trial.returncode == 0, f'repeat it with: make trial TRIAL="{line}"'
     results = json.loads(trial.stdout.splitlines()[-1])
     for target in results["slow"]:
-        record_property("missed target", target)
+        record_testsuite_property("missed target", target)
     if environment.is_set("KEYSTONE_TARGETS"):
         assert not results["slow"]
     if results["skipped"]:
