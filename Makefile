@@ -96,3 +96,8 @@ bench: web ### Run the benchmarks (bench/README.md)
 	@bench/run.sh $(BENCH_ARGS)
 
 include tests/tests.mk
+
+# make test TEST_ARGS=whip runs the Rust tests with that name instead, whichever command they belong to.
+TEST_ARGS ?=
+test: test-prepare ### Run the quick tests (TEST_ARGS=whip selects Rust tests)
+	@$(call STEPS,$(if $(TEST_ARGS),step-rust-selected,$(QUICK_STEPS)))

@@ -28,11 +28,6 @@ OTHER_STEPS := step-lint step-rust step-python step-browser
 
 .PHONY: test prove prove-rest release-check check trial sim fuzz test-prepare test-setup test-build needs-srs
 
-# make test TEST_ARGS=whip runs the Rust tests with that name instead, whichever command they belong to.
-TEST_ARGS ?=
-test: test-prepare ### Run the quick tests (TEST_ARGS=whip selects Rust tests)
-	@$(call STEPS,$(if $(TEST_ARGS),step-rust-selected,$(QUICK_STEPS)))
-
 prove: export KEYSTONE_TEST_STRICT := 1
 prove: needs-srs test-prepare ### Prove a commit: linters, API and system tests, old data, and samples of the rest
 	@$(call STEPS,$(QUICK_STEPS) $(OTHER_STEPS))
