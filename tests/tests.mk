@@ -12,6 +12,13 @@ ONE_ROOT := target.'cfg(unix)'.runner = ['env', '-u', 'SSL_CERT_DIR', 'SSL_CERT_
 # nextest cannot skip a test that has started, so a test's name says which SRS it needs.
 RUNNABLE := $(if $(HAS_SRS),$(if $(HAS_SRS_5),all(),not test(real_srs_5)),not test(real_srs))
 SLOWEST := test(all_only::) | test(=every_broken_rule_is_caught) | (package(system) & test(/^demo::/))
+# Cluster tests run in real time, one to a core. A proof has those that guard against a loss or a leak, and the seed draws a part of the others.
+GUARDS := test(/^(backup|failover|lost_edge|outages|private::rehearsal|recordings|upgrade)::/)
+DRAWN := binary_id(system::cluster) - $(GUARDS)
+DRAWN_PARTS := 4
+SEED = $(shell cd tests && python3 -B -c 'from harness.environment import read_seed; print(read_seed())')
+DRAWN_PART = $(if $(filter 1,$(KEYSTONE_ALL)),1/1,$$(($(SEED) % $(DRAWN_PARTS) + 1))/$(DRAWN_PARTS))
+NOT_QUICK := all() - default() - ($(SLOWEST))
 # `make test` builds neither of these.
 QUICK_PACKAGES := --workspace --exclude bench --exclude sim
 
@@ -24,12 +31,12 @@ STEPS = rm -rf $(REPORTS); mkdir -p $(REPORTS); $(MAKE) --no-print-directory --k
 	python3 -B tests/harness/summary.py $(REPORTS) "$(MEDIA)"; exit $$status
 
 QUICK_STEPS := step-rust-quick step-web
-OTHER_STEPS := step-lint step-rust step-python step-browser
+OTHER_STEPS := step-lint step-rust step-rust-drawn step-python step-browser
 
 .PHONY: test prove prove-rest release-check check trial sim fuzz test-prepare test-setup test-build needs-srs
 
 prove: export KEYSTONE_TEST_STRICT := 1
-prove: needs-srs test-prepare ### Prove a commit: linters, API and system tests, old data, and samples of the rest
+prove: needs-srs test-prepare ### Prove a commit: linters, API tests, old data, and samples of the rest
 	@$(call STEPS,$(QUICK_STEPS) $(OTHER_STEPS))
 
 # What `prove` adds to `test`, for CI. It needs no SRS.
@@ -52,17 +59,23 @@ test-build:
 check: setup step-lint ### Check formatting, lints and types
 
 step-lint:
+	@$(MAKE) --no-print-directory --keep-going -j lint-rust lint-web lint-scripts
+lint-rust:
 	@$(CARGO) fmt --all --check
 	@$(CARGO) clippy --locked --workspace --all-targets --features keystone/services --quiet -- -D warnings
+lint-web:
 	@npm --prefix web run --silent check
-	@tests/lint/scripts.sh
 	@scripts/docs.sh
+lint-scripts:
+	@tests/lint/scripts.sh
 step-rust-quick:
 	@$(call NEXTEST,rust-quick,all(),$(QUICK_PACKAGES))
 step-rust-selected:
 	@$(call NEXTEST,rust-selected,all(),--workspace --ignore-default-filter $(TEST_ARGS))
 step-rust:
-	@$(call NEXTEST,rust,all() - default() - ($(SLOWEST)),--workspace --ignore-default-filter)
+	@$(call NEXTEST,rust,($(NOT_QUICK)) - ($(DRAWN)),--workspace --ignore-default-filter)
+step-rust-drawn:
+	@$(call NEXTEST,rust-drawn,($(NOT_QUICK)) & ($(DRAWN)),--workspace --ignore-default-filter --partition count:$(DRAWN_PART))
 step-rust-slowest:
 	@$(call NEXTEST,rust-slowest,$(SLOWEST),--workspace --ignore-default-filter)
 step-web:
@@ -91,7 +104,7 @@ $(RELEASE)/%/passed:
 	@rm -rf $(REPORTS) $(@D); mkdir -p $(REPORTS) $(RELEASE); $(MAKE) --no-print-directory --keep-going shard-$*; status=$$?; \
 		cp -R $(REPORTS) $(@D); python3 -B tests/harness/summary.py $(@D) "$(MEDIA)"; [ $$status = 0 ] && touch $@
 shard-rust: test-prepare step-lint $(QUICK_STEPS) step-rust
-shard-slowest: test-prepare step-rust-slowest
+shard-slowest: test-prepare step-rust-drawn step-rust-slowest
 shard-fuzz: fuzz
 shard-browser: export KEYSTONE_BIN := $(OPTIMISED)/keystone
 shard-browser: web build-optimised setup-webkit step-browser
@@ -101,9 +114,10 @@ shard-trials-%: web build-optimised
 	@KEYSTONE_PROGRAMS=$(OPTIMISED) KEYSTONE_SHARD=$*/$(words $(TRIAL_SHARDS)) $(MAKE) --no-print-directory step-trials
 
 TRIAL ?= --help
-trial: build web ## Run one trial (TRIAL="hosts --only edge-killed")
+# A debug build cannot carry their loads in real time.
+trial: build-optimised web ## Run one trial (TRIAL="hosts --only edge-killed")
 	@tests/trials/setup.sh $(firstword $(TRIAL))
-	@exec $(BUILT)/debug/keystone-trials $(TRIAL)
+	@exec $(OPTIMISED)/keystone-trials $(TRIAL)
 
 SEEDS ?= 1000
 FROM ?= 0

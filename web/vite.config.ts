@@ -56,6 +56,8 @@ export default defineConfig({
     environment: "happy-dom",
     setupFiles: "tests/setup.ts",
     testTimeout: 20_000,
+    // The default leaves one core idle, which is half of a small machine.
+    maxWorkers: "100%",
     include: ["tests/**/*.test.{ts,tsx}"],
     restoreMocks: true,
   },

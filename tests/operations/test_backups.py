@@ -20,7 +20,7 @@ from harness.tools import needs
 from operations.server import AS_SERVICE, WORK, Server, listens, mount, namespaces
 from processes import process, run, until
 
-pytestmark = pytest.mark.isolated(by=namespaces)
+pytestmark = [pytest.mark.isolated(by=namespaces), pytest.mark.drawn("backups", 2)]
 
 MIB = 1 << 20
 POSTGRES_PORT = 54320
