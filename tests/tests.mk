@@ -12,9 +12,9 @@ ONE_ROOT := target.'cfg(unix)'.runner = ['env', '-u', 'SSL_CERT_DIR', 'SSL_CERT_
 # nextest cannot skip a test that has started, so a test's name says which SRS it needs.
 RUNNABLE := $(if $(HAS_SRS),$(if $(HAS_SRS_5),all(),not test(real_srs_5)),not test(real_srs))
 SLOWEST := test(all_only::) | test(=every_broken_rule_is_caught) | (package(system) & test(/^demo::/))
-# Cluster tests run in real time, one to a core. A proof has those that guard against a loss or a leak, and the seed draws a part of the others.
-GUARDS := test(/^(backup|failover|lost_edge|outages|private::rehearsal|recordings|upgrade)::/)
-DRAWN := binary_id(system::cluster) - $(GUARDS)
+# Cluster tests run in real time, one to a core. `make prove` always runs these, and the seed draws a part of the others.
+FIXED := test(/^(backup|failover|lost_edge|outages|private::rehearsal|recordings|upgrade)::/)
+DRAWN := binary_id(system::cluster) - $(FIXED)
 DRAWN_PARTS := 4
 SEED = $(shell cd tests && python3 -B -c 'from harness.environment import read_seed; print(read_seed())')
 DRAWN_PART = $(if $(filter 1,$(KEYSTONE_ALL)),1/1,$$(($(SEED) % $(DRAWN_PARTS) + 1))/$(DRAWN_PARTS))

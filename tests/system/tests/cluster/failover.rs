@@ -148,7 +148,7 @@ async fn a_cluster_drains_from_real_srs_5_to_the_installed_srs_without_losing_a_
         .map(|url| tokio::spawn(async move { play_frames(&url, FRAMES).await }));
     eventually("all viewers are connected", async || (up.live(&rtmp).await.viewers == 3).then_some(())).await;
 
-    // Each control-api admits the restarted node by itself, and refuses to drain the last one until then.
+    // The other control-api may still see the restarted node as `joining`, and reject the drain with `last-node`.
     let drain = format!("/v1/nodes/{home}:drain");
     eventually("the upgraded node can take the streams", async || {
         match up.admin.value(Method::POST, &drain, Some(&serde_json::json!({}))).await {
