@@ -130,6 +130,16 @@ impl Receiver {
         self.flush_if(now, stream, out, Assembly::is_complete);
     }
 
+    /// For a packet that goes to a transcoder. It sets the track's clock until the first frame comes back.
+    ///
+    /// That frame is late by the transcoder's start. A clock set by its arrival would shift the video against the audio.
+    pub fn await_conversion(&self, now: Duration, packet: &Packet<'_>, stream: &mut Stream) {
+        if self.run.is_none() && !packet.payload.is_empty() {
+            let time = MediaTime::from_ticks(packet.timestamp.into(), self.track.clock_rate());
+            stream.clocks[self.track].arrive(now, time);
+        }
+    }
+
     /// For a source whose frames come from a transcoder. They are packetized here.
     pub fn push_frame(&mut self, now: Duration, timestamp: u32, frame: &Frame, stream: &mut Stream, out: &mut Output) {
         let packets = Packets::from_h264(frame.h264_units(), None);

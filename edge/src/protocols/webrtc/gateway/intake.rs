@@ -180,6 +180,9 @@ impl Intake {
         let is_top = self.layers[track].take(now, ssrc, can_switch, packet.payload);
         // Only the top layer of VP8 is converted.
         let is_for_side = track == TrackKind::Video && is_top == is_vp8;
+        if is_top && is_vp8 {
+            self.receivers[track].await_conversion(now, &packet, &mut feed.stream);
+        }
         if is_top && !is_vp8 {
             self.receivers[track].push(now, ssrc, &packet, &mut feed.stream, &mut output);
         } else if !is_for_side || !self.send_to_side(ssrc, &packet) {

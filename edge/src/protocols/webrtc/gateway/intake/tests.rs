@@ -275,3 +275,25 @@ fn sender_reports_advance_audio_for_the_node_only() {
         assert_eq!(((times[2] - times[1]) * 1_000).div_ceil(1 << 32), advance_ms);
     }
 }
+
+#[test]
+fn a_slow_start_of_the_transcoder_does_not_shift_vp8_against_audio() {
+    const VP8_KEYFRAME: &[u8] = &[0x10, 0];
+    let mut relay = Relay::publisher_to_node();
+    relay.intake.formats.video.as_mut().unwrap().vp8 = true;
+    // Both tracks start with the timestamp 0, and are sent in real time.
+    for number in 0..18_u16 {
+        relay.send(AUDIO, number + 1, u32::from(number) * 1_920, OPUS);
+        relay.now -= Duration::from_millis(20);
+        relay.send(VIDEO, number + 1, u32::from(number) * 3_600, VP8_KEYFRAME);
+        relay.wait(20);
+    }
+    let track = media::Track::new(media::TrackId::VIDEO, media::codec::Codec::H264, "");
+    let times = (media::MediaTime::ZERO, media::MediaTime::ZERO);
+    let converted = Frame::new(&track, times, true, [&[0, 0, 0, 2], IDR].concat());
+    relay.intake.update(relay.now, &mut relay.feed, PublisherUpdate::Converted(0, converted));
+
+    assert_eq!(relay.feed.stream.sequences(TrackKind::Video).count(), 1);
+    let report = |track| relay.feed.stream.clock(track).sender_report(relay.now, relay.now).unwrap();
+    assert_eq!(report(TrackKind::Video), report(TrackKind::Audio));
+}
