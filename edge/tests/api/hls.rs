@@ -222,6 +222,18 @@ async fn layouts_follow_the_setting_and_the_keyframe_interval() {
 }
 
 #[actix_web::test]
+async fn long_gops_have_long_parts_unless_the_player_asks_for_short_ones() {
+    let (world, _nodes) = World::with_media(1, &[]).await;
+    let mut publisher = world.publish_rtmp().await;
+    publisher.send_tags(&clip(26, "-g 50")).await;
+    until("the playlist has whole GOPs", || async { world.viewer(0, "").await.starts_with("/live/cam.gop.") }).await;
+    for (query, part_target) in [("", 1_050), ("?latency=low", 210), ("?segments=short", 210)] {
+        let list = world.reload_until(0, &world.viewer(0, query).await, |list| list.seconds() >= 10.0).await;
+        assert_eq!(list.parsed.part_target(), Some(part_target), "{query}");
+    }
+}
+
+#[actix_web::test]
 async fn the_playlist_grows_while_the_encoder_is_silent() {
     let (world, _nodes) = World::with_media(1, &[]).await;
     let tags = clip(4, "");

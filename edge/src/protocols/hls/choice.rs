@@ -38,6 +38,10 @@ impl Format {
         // The copy has no past, so its first whole GOP would take too long.
         layout.whole_gops &=
             !self.short_segments && window.offered(layout, video).first() != Some(&Variant::COPY.rendition);
+        // video.js starts within a GOP, and gives up after ten parts without a keyframe. Ten long parts span x264's default GOP.
+        if layout.whole_gops && layout.latency == Latency::Low && self.latency.is_none() {
+            layout.latency = Latency::Mobile;
+        }
         let awaits_offer = self.video != Some(VideoMode::Original) && window.awaits_copy_offer();
         if !window.is_playable(layout) || window.is_ended() || window.awaits_renditions(layout) || awaits_offer {
             return None;

@@ -37,10 +37,8 @@ const STATE_TIMEOUT: Duration = Duration::from_secs(30);
 const X264_GOP_FRAMES: u32 = 250;
 /// Chromium's own player skips this much if it has loaded all of its segments when playback begins.
 const CHROMIUM_SKIP_SECONDS: u32 = 4;
-const KNOWN: [ExpectedFailure; 4] = [
-    // video.js starts at the newest parts, and gives up if ten of them bring no keyframe.
-    ExpectedFailure::always("x264-live-video-js", "Playback cannot continue"),
-    // It can also drop most of its first GOP, whose parts then count towards those ten, together with the gaps.
+const KNOWN: [ExpectedFailure; 3] = [
+    // video.js gives up if ten parts add nothing to its buffer. It can drop most of its first GOP, whose parts then count together with the gaps.
     ExpectedFailure::sometimes("dropout-10s-video-js", "Playback cannot continue"),
     ExpectedFailure::sometimes("dropout-26s-video-js", "Playback cannot continue"),
     // The first half of Chromium's skip is within the time to settle, and the second is missed.
@@ -145,12 +143,10 @@ async fn play_live(
 ) {
     let source = format!("{}-live", name(&input));
     let mut play = async |start, source| play_one(place, player, start, source, in_real_time, results).await;
-    let standard_url = format!("{url}?latency=standard");
     match (input, player) {
         (HlsInput::X264, HlsPlayer::VideoJs) => {
             await_x264_keyframe(programme).await;
             play(Start::at(url), &source).await;
-            play(Start::at(&standard_url), "x264-standard").await;
         }
         (HlsInput::ShortGop, HlsPlayer::Chromium) => {
             let preloaded = Start { flags: &["--preload"], ..Start::at(url) };
