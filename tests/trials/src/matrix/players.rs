@@ -37,7 +37,9 @@ const STATE_TIMEOUT: Duration = Duration::from_secs(30);
 const X264_GOP_FRAMES: u32 = 250;
 /// Chromium's own player skips this much if it has loaded all of its segments when playback begins.
 const CHROMIUM_SKIP_SECONDS: u32 = 4;
-const KNOWN: [ExpectedFailure; 3] = [
+const KNOWN: [ExpectedFailure; 4] = [
+    // If its first seek aborts a part of the subtitles, hls.js loads none until the next segment.
+    ExpectedFailure::sometimes("x264-live-hls-js", "the caption is \"\""),
     // video.js gives up if ten parts add nothing to its buffer. It can drop most of its first GOP, whose parts then count together with the gaps.
     ExpectedFailure::sometimes("dropout-10s-video-js", "Playback cannot continue"),
     ExpectedFailure::sometimes("dropout-26s-video-js", "Playback cannot continue"),
@@ -132,7 +134,7 @@ async fn broadcast(
     Ok(())
 }
 
-/// A player with a known defect is started in the way that shows it, and then once more to judge what works.
+/// Players are started in the way that is hardest for them. Chromium's has a known defect, and plays once more to judge what works.
 async fn play_live(
     place: &Place,
     player: HlsPlayer,

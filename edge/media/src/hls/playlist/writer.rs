@@ -135,7 +135,8 @@ impl MediaPlaylist<'_> {
         let removed = header.discontinuity_sequence - u64::from(header.has_discontinuity_tag());
         writeln!(f, "#EXT-X-DISCONTINUITY-SEQUENCE:{removed}")?;
         if let Some(offset) = self.start_offset() {
-            writeln!(f, "#EXT-X-START:TIME-OFFSET={}", seconds(offset))?;
+            let precise = if self.states_usual_start() { ",PRECISE=YES" } else { "" };
+            writeln!(f, "#EXT-X-START:TIME-OFFSET={}{precise}", seconds(offset))?;
         }
         Ok(())
     }
@@ -213,12 +214,18 @@ impl MediaPlaylist<'_> {
         times(HOLD_BACK_TARGETS, target)
     }
 
+    /// video.js counts the open segment as a whole target duration. It would start in the future, and then drop its first GOP.
+    fn states_usual_start(&self) -> bool {
+        self.layout.whole_gops && self.layout.has_parts() && self.layout.latency == Latency::Mobile
+    }
+
     /// A position in the last segment with a keyframe, if players would otherwise start in one without and wait for the next.
     fn start_offset(&self) -> Option<MediaTime> {
         let usual = self.end - self.hold_back();
         // The position advances while the player loads.
         let mut reached = self.units.iter().filter(|unit| unit.end() > usual).take(2);
-        if self.window.is_ended() || reached.all(|unit| unit.first.segment.independent) {
+        let is_implied = !self.states_usual_start() && reached.all(|unit| unit.first.segment.independent);
+        if self.window.is_ended() || is_implied {
             return None;
         }
         let is_entry_point = |unit: &Unit<'_>| unit.first.segment.independent && unit.first.segment.start <= usual;

@@ -60,6 +60,19 @@ fn long_gops_become_segments_that_start_with_a_keyframe() {
 }
 
 #[test]
+fn long_parts_of_whole_gops_state_where_players_start() {
+    let window = Packager::new(video(0..75_000, &[200], 50)).window;
+    let text = |latency| playlist(&window, &PlaylistOptions { layout: Layout { latency, ..GOPS }, ..OPTIONS });
+    // Four GOPs of 10 s and 4.8 s of the next are listed. Players hold back 3.15 s.
+    assert!(
+        text(Latency::Mobile).contains("#EXT-X-START:TIME-OFFSET=41.650,PRECISE=YES\n"),
+        "{}",
+        text(Latency::Mobile)
+    );
+    assert!(!text(Latency::Standard).contains("#EXT-X-START"));
+}
+
+#[test]
 fn the_latency_setting_selects_the_parts() {
     let mut window = Packager::new(both(0..3_500, 50)).window;
     window.apply(Event::Latency(Latency::Mobile)).unwrap();
