@@ -39,6 +39,19 @@ test("an exact trim is published at once, for whom it was chosen", async () => {
   await waitFor(() => expect(sent(PUBLISH)[0]?.body).toMatchObject({ published_for: "everyone" }));
 });
 
+test("a trim that starts after a break is relative to its recording", async () => {
+  const first = { ...RECORDING, draft: true };
+  const second = { ...first, id: "b".repeat(32), started_at: "2026-01-01T10:10:00Z" };
+  answer(`${LIST}/${first.id}`, first);
+  answer(`${LIST}/${first.id}/parts`, { items: [first, second] });
+  answer(`GET /live/hall/${second.id}/cut.json`, { from_ms: 5_000, to_ms: 60_000, exact: true });
+  answer(PUBLISH, {});
+  await visit(`/watch/hall/${first.id}`);
+  await fill("Starts at", "1:05");
+  await press("Publish replay");
+  await waitFor(() => expect(sent(PUBLISH)[0]?.body).toMatchObject({ recording: second.id, from_ms: 5_000 }));
+});
+
 test.each([
   [RECORDING.id, "DELETE /v1/streams/hall/replay", /becomes a draft/],
   ["another", `PATCH /v1/streams/hall/recordings/${RECORDING.id}`, /becomes a private recording/],

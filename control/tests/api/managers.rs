@@ -166,6 +166,19 @@ async fn invitations_outlast_the_organiser_who_left() {
 }
 
 #[actix_web::test]
+async fn a_transfer_does_not_revive_the_key_of_a_disabled_owner() {
+    let scene = Scene::start("private").await;
+    let control = scene.control();
+    let root = control.admin("root").await;
+    let bob = control.user("bob").await;
+    let account = format!("/v1/users/{}", scene.owner.token.user.id);
+    control.patch(&account, Some(&root), json!({ "disabled": true })).await.is(200);
+    control.post(&scene.path(":transfer"), Some(&root), json!({ "email": bob.email })).await.is(200);
+    assert!(!scene.publishes_with("old", &scene.made.stream_key).await);
+    scene.stop().await;
+}
+
+#[actix_web::test]
 async fn a_watch_only_account_runs_nothing() {
     let scene = Scene::start("private").await;
     let control = scene.control();

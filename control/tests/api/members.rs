@@ -165,6 +165,18 @@ async fn access_is_revoked_by_viewer_id() {
     scene.stop().await;
 }
 
+#[actix_web::test]
+async fn a_block_outweighs_the_list_of_people() {
+    let scene = Scene::start("private").await;
+    let ann = scene.control().user("ann").await;
+    scene.configure(json!({ "audience": { "users": [ann.email] } })).await.is(200);
+    scene.join(&ann).await.is(200);
+    let viewer = json!({ "viewer_id": format!("user:{}", ann.token.user.id) });
+    scene.control().post(&scene.path("/tokens:revoke"), Some(&scene.owner), viewer).await.is(200);
+    scene.join(&ann).await.is_problem(403, "not-in-audience");
+    scene.stop().await;
+}
+
 mod all_only {
     use super::*;
 

@@ -1,6 +1,9 @@
 //! A rolling restart: what an edge does between SIGTERM and its end, as a process of its own.
 
-use super::helpers::{Opened, SDP, World, header, refused, sdp::fixture, until};
+use super::{
+    helpers::{Opened, SDP, World, header, refused, sdp::fixture, until},
+    hls_cluster::add_peer,
+};
 use proto::session::Role;
 use reqwest::Method;
 use std::{
@@ -87,6 +90,20 @@ async fn another_edge_serves_the_sessions_of_one_that_has_ended() {
         world.at(second, session.url.split_once("/rtc").map(|(_, rest)| format!("/rtc{rest}")).unwrap().as_str());
     assert_eq!(world.request(Method::DELETE, &there).send().await.unwrap().status(), 200);
     assert!(world.node().held().is_empty());
+}
+
+#[actix_web::test]
+async fn another_edge_asks_the_client_of_a_draining_one_to_move() {
+    let mut world = World::of_members(1, &[("EDGE_DRAIN_SECONDS", "600")]).await;
+    let session = world.publish().await;
+    let other = add_peer(&mut world).await;
+    let (_, handle) = session.url.split_once("/rtc").unwrap();
+    let poll = world.at(other, &format!("/rtc{handle}?check=drain"));
+    let is_asked =
+        || async { world.http.get(&poll).send().await.unwrap().headers().contains_key("x-keystone-draining") };
+    assert!(!is_asked().await);
+    world.stop(0);
+    until("the client is asked to move", is_asked).await;
 }
 
 #[actix_web::test]

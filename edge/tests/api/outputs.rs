@@ -2,7 +2,8 @@
 
 use super::helpers::{
     World,
-    rtmp::{FakeRtmp, KEY_FRAME},
+    live::{clip, split},
+    rtmp::{FakeRtmp, KEY_FRAME, Manner},
     truth::Truth,
     until,
     wire::{self, Reply},
@@ -39,6 +40,8 @@ struct Control {
     truth: Option<Arc<Truth>>,
     work: Vec<serde_json::Value>,
     reports: Vec<OutputReport>,
+    /// How many of the next requests for outputs fail.
+    failures: u32,
 }
 
 struct Restream {
@@ -58,6 +61,10 @@ impl Restream {
             }
             let mut response = control.truth.as_ref().map_or_else(|| json!({}), |truth| truth.work(&request.body));
             if let Some(outputs) = serde_json::from_slice::<WorkRequest>(&request.body).unwrap().outputs {
+                if control.failures > 0 {
+                    control.failures -= 1;
+                    return Reply::json(503, &json!({}));
+                }
                 control.reports.extend(outputs.reports);
                 response["outputs"] = json!(control.work);
             }
@@ -200,4 +207,38 @@ async fn output_stays_connected_but_is_not_live_during_the_reconnect_window() {
     world.truth.live_on(world.node(), "cam", 2);
     // The platform accepts no second connection.
     reports(OutputState::Live).await;
+}
+
+#[actix_web::test]
+async fn output_stays_connected_while_control_api_fails() {
+    let restream = Restream::start().await;
+    let server = server().await;
+    restream.world.truth.live_on(restream.world.node(), "cam", 1);
+    let mut platform = restream.send_to(&server, "secret").await;
+    platform.message(kind::VIDEO).await;
+    restream.control.lock().unwrap().failures = 2;
+    until("the requests have failed", || async { restream.control.lock().unwrap().failures == 0 }).await;
+
+    let frame = [&KEY_FRAME[..], b"after the outage"].concat();
+    restream.nodes[0].frame(frame);
+    let arrives = async { while !platform.message(kind::VIDEO).await.payload.ends_with(b"after the outage") {} };
+    timeout(TIMEOUT, arrives).await.unwrap();
+}
+
+#[actix_web::test]
+async fn output_gets_silence_when_the_audio_stops() {
+    const AUDIO_END_MS: u32 = 2_000;
+    let restream = Restream::start().await;
+    restream.nodes[0].manner(Manner::Live);
+    let server = server().await;
+    let mut tags = clip(16, "");
+    tags.retain(|tag| tag.tag_type == kind::VIDEO || tag.timestamp < AUDIO_END_MS);
+    let (with_audio, without) = split(&tags, AUDIO_END_MS);
+    let mut publisher = restream.world.publish_rtmp().await;
+    publisher.send_tags(with_audio).await;
+    let mut platform = restream.send_to(&server, "secret").await;
+    platform.message(kind::AUDIO).await;
+
+    publisher.send_tags(without).await;
+    while platform.message(kind::AUDIO).await.header.timestamp <= AUDIO_END_MS + 10_000 {}
 }

@@ -73,6 +73,14 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_flood_of_one_kind_costs_no_cue_of_another() {
+        let mut cues = Cues::default();
+        let mut accepts = |kind| cues.push(Duration::from_secs(60), Cue::new(kind, "text"), None);
+        assert_eq!((0..100).filter(|_| accepts(CueKind::Id3)).count(), 30);
+        assert!([CueKind::Caption, CueKind::Metadata, CueKind::Scte35].into_iter().all(accepts));
+    }
+
+    #[test]
     fn script_messages_become_cues_with_any_prefix() {
         for prefix in [&b""[..], b"\0", b"\x02\0\x0d@setDataFrame"] {
             let read = |name| {
