@@ -128,7 +128,7 @@ impl Snapshot {
         problems
     }
 
-    /// What can be told without the server's list.
+    /// The problems that the other responses show, for when the list of problems is unavailable.
     fn problems_of_parts(&self) -> Vec<String> {
         let nodes = items(&self.nodes).iter().filter(|node| node.state != "up");
         let nodes = nodes.map(|node| format!("node {} is {}", node.id, node.state));
