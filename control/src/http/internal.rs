@@ -10,7 +10,7 @@ use crate::{
     quotas::AccountQuotas,
     store::{
         cache::{self, Cache},
-        pg::{Pg, claims},
+        pg::{Pg, StoreError, claims},
     },
     streams::Streams,
 };
@@ -35,6 +35,10 @@ use proto::{
     node::{LookRequest, NodeReport},
 };
 use serde::Deserialize;
+use std::time::{Duration, Instant};
+
+/// How long an edge waits for a reservation. A later one would only block the encoder's next attempt.
+const EDGE_PATIENCE: Duration = Duration::from_millis(2_800);
 
 /// `POST /internal/v1/claims`: reserves a stream on the first eligible proposed node or, if there is none, on one that control-api chooses.
 pub async fn reserve(
@@ -52,7 +56,11 @@ pub async fn reserve(
     if asked.nodes.is_empty() || asked.nodes.len() > PROPOSED_NODES_MAX {
         return Err(ApiError::bad_request("`nodes` must name 1 to 64 nodes"));
     }
+    let started = Instant::now();
     quotas.check_publish(&asked.stream).await?;
+    if started.elapsed() >= EDGE_PATIENCE {
+        return Err(StoreError::Unavailable("the check of quotas outlasted the edge's request".into()).into());
+    }
     let mut reserved = claims.reserve(&asked).await;
     // An open edge admits everyone, even to streams that do not exist yet.
     if matches!(reserved, Err(ReserveError::NoStream))

@@ -209,7 +209,11 @@ impl Pg {
         Self { reconnect_ms: u32::try_from(window.as_millis()).unwrap_or(u32::MAX), ..self }
     }
 
+    /// Fails at once while the server hangs. Otherwise every caller would wait for its own timeout, and find the pool exhausted.
     pub async fn get(&self) -> StoreResult<Object> {
+        if self.failover.is_silent() {
+            return Err(StoreError::Unavailable("the server does not respond".into()));
+        }
         let in_use = |error: &PoolError| matches!(error, PoolError::Timeout(TimeoutType::Wait));
         let failed =
             |error| if in_use(&error) { StoreError::Busy(error.into()) } else { StoreError::Unavailable(error.into()) };

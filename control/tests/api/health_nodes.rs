@@ -254,6 +254,34 @@ async fn placement_cleanup_spares_a_publisher_in_failover() {
     scene.stop().await;
 }
 
+#[actix_web::test]
+async fn placement_cleanup_spares_a_publisher_whose_claim_is_in_the_journal_of_an_edge() {
+    let scene = Scene::start("public").await;
+    let control = scene.control();
+    let scan = async || {
+        control.parts.ports.kv.run(vec![Cmd::del(&keys::lease("placements"))]).await.unwrap();
+        control.parts.jobs.reconciler.compare_placements().await.unwrap();
+        scene.placement().await
+    };
+    let journaled = proto::fleet::Placement {
+        stream: scene.stream.clone(),
+        node: proto::NodeId::parse(scene.node.name).unwrap(),
+        service: scene.node.service(),
+        epoch: 1,
+        session: proto::SessionId::from_bytes([1; 16]),
+        protocol: proto::session::Protocol::Rtmp,
+        since_ms: 0,
+        edge: None,
+    };
+    scene.node.connect("c1", scene.stream.as_str(), true, 1);
+    control.parts.ports.kv.run(kit::kv::placed::place(&journaled, Duration::from_secs(600)).into()).await.unwrap();
+    assert_eq!(scan().await, Some(journaled));
+
+    scene.node.disconnect("c1");
+    until("the placement is removed", async || scan().await.is_none().then_some(())).await;
+    scene.stop().await;
+}
+
 /// Moves streams off the first node as a saturated edge does, which takes longer than any fixed wait. `restarts`: the node is back at once.
 async fn slow_failover(restarts: bool) {
     const STREAMS: usize = 8;

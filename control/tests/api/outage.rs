@@ -438,6 +438,7 @@ async fn a_placement_that_outlived_its_claim_is_removed() {
     scene.live("c1").await;
     let mut placement = scene.placement().await.unwrap();
     scene.test.database.run("UPDATE claims SET state = 'free', broadcast_id = NULL").await;
+    scene.node.disconnect("c1");
     placement.since_ms -= 60_000;
     placement.epoch += 1;
     scene.control().parts.ports.kv.run(control::store::cache::place(&placement).into()).await.unwrap();

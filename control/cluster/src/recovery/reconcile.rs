@@ -50,7 +50,7 @@ const LEASE: Duration = Duration::from_millis(4_500);
 pub struct Reconciler<P> {
     pub(super) ports: P,
     pub(super) claims: Arc<Claims<P>>,
-    journal: Arc<Journal>,
+    pub(super) journal: Arc<Journal>,
     unclaimed: Unclaimed,
     /// Detects that Redis has rolled back to an older state.
     pub event_number: EventNumber,

@@ -18,7 +18,7 @@ use crate::{
     Failure,
     claims::{degraded::home, ports::ClaimStore as _, service::StreamEnd},
 };
-use proto::{StreamId, fleet::Placement, session::EndReason};
+use proto::{StreamId, fleet::Placement, session::EndReason, srs::api::Client};
 use std::{
     collections::HashMap,
     sync::atomic::{AtomicBool, AtomicU64, Ordering},
@@ -127,7 +127,7 @@ impl<P: ReconcilePorts> Reconciler<P> {
             degraded.observe_error(error, self.ports.unix_ms());
         })?;
         degraded.homes().reconciled(live.iter().map(|held| (held.stream.clone(), home(held))).collect(), &before);
-        if !self.ports.lease("placements", PLACEMENTS_LEASE).await {
+        if self.journal.is_pending(&self.ports).await || !self.ports.lease("placements", PLACEMENTS_LEASE).await {
             return Ok(());
         }
         let live: HashMap<&StreamId, u64> = live.iter().map(|held| (&held.stream, held.epoch)).collect();
@@ -143,9 +143,13 @@ impl<P: ReconcilePorts> Reconciler<P> {
         if self.ports.unix_ms().saturating_sub(placement.since_ms) < GRACE_MS {
             return Ok(());
         }
-        let now = self.ports.store().of_stream(&placement.stream).await?.and_then(|present| present.live);
-        // A publisher that failed over keeps its session under a higher epoch; its new placement is about to be written.
-        if now.is_some_and(|held| held.epoch <= placement.epoch || held.session == placement.session) {
+        let is_needed = match self.ports.store().of_stream(&placement.stream).await?.and_then(|present| present.live) {
+            // A publisher that failed over keeps its session under a higher epoch; its new placement is about to be written.
+            Some(held) => held.epoch <= placement.epoch || held.session == placement.session,
+            // Its claim may be in another process's journal. A publisher whose claim never comes is kicked, and then its placement goes.
+            None => self.has_publisher(&placement).await,
+        };
+        if is_needed {
             return Ok(());
         }
         let Placement { stream, epoch, session, .. } = placement;
@@ -154,6 +158,12 @@ impl<P: ReconcilePorts> Reconciler<P> {
         self.claims.announce_stream_end(&end, EndReason::ClientLeft).await;
         self.ports.count_claims("placement_removed", 1);
         Ok(())
+    }
+
+    async fn has_publisher(&self, placement: &Placement) -> bool {
+        let publishes =
+            |client: &Client| client.publish && client.url.strip_prefix("/live/") == Some(placement.stream.as_str());
+        self.ports.clients(&placement.node, &placement.service).await.is_ok_and(|clients| clients.iter().any(publishes))
     }
 }
 

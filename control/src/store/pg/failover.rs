@@ -1,4 +1,4 @@
-//! Moves the pool to a new primary.
+//! Moves the pool to a new primary, and tells when the server hangs.
 //!
 //! A primary that has lost power or its network closes no connection. So every new connection reports which server it has reached, and when
 //! that is a new primary, all connections to other servers are closed. A slow server loses none.
@@ -38,9 +38,23 @@ pub(super) struct Failover {
     connector: Arc<Connector>,
     /// The start time of the writable server that was reached last.
     primary: watch::Sender<Option<OffsetDateTime>>,
-    /// The time of the last probe or response.
-    checked_at: Arc<Mutex<Instant>>,
+    contact: Arc<Mutex<Contact>>,
     has_pooler: Arc<AtomicBool>,
+}
+
+struct Contact {
+    /// The time of the last probe or response.
+    checked_at: Instant,
+    responded_at: Instant,
+    /// A probe has timed out, and no connection has had a response since it started.
+    is_silent: bool,
+}
+
+impl Contact {
+    fn now() -> Self {
+        let now = Instant::now();
+        Self { checked_at: now, responded_at: now, is_silent: false }
+    }
 }
 
 impl Failover {
@@ -48,7 +62,7 @@ impl Failover {
         Self {
             connector: Arc::new(connector),
             primary: watch::Sender::new(None),
-            checked_at: Arc::new(Mutex::new(Instant::now())),
+            contact: Arc::new(Mutex::new(Contact::now())),
             has_pooler: Arc::default(),
         }
     }
@@ -62,6 +76,15 @@ impl Failover {
         self.has_pooler.load(Ordering::Relaxed)
     }
 
+    /// Whether the server hangs. No statement is sent meanwhile, so asking starts the next probe.
+    pub(super) fn is_silent(&self) -> bool {
+        let is_silent = self.contact.lock().is_silent;
+        if is_silent {
+            self.probe_if_due();
+        }
+        is_silent
+    }
+
     /// Awaits a response of the server, and looks for a new primary if that takes long.
     ///
     /// A server that responds on any connection is only slow, and probes would add to its load.
@@ -72,7 +95,7 @@ impl Failover {
             result = response => result?,
             never = self.keep_probing(), if has_primary => match never {},
         };
-        *self.checked_at.lock() = Instant::now();
+        *self.contact.lock() = Contact::now();
         Ok(output)
     }
 
@@ -80,17 +103,29 @@ impl Failover {
     async fn keep_probing(&self) -> Infallible {
         sleep(PROBE_INTERVAL).await;
         loop {
-            let next = {
-                let mut checked_at = self.checked_at.lock();
-                if checked_at.elapsed() >= PROBE_INTERVAL {
-                    *checked_at = Instant::now();
-                    let this = self.clone();
-                    tokio::spawn(async move { drop(timeout(CONNECT_MAX, this.open()).await) });
-                }
-                *checked_at + PROBE_INTERVAL
-            };
-            sleep_until(next).await;
+            sleep_until(self.probe_if_due()).await;
         }
+    }
+
+    /// Returns when the next one is due.
+    fn probe_if_due(&self) -> Instant {
+        let mut contact = self.contact.lock();
+        if contact.checked_at.elapsed() >= PROBE_INTERVAL {
+            contact.checked_at = Instant::now();
+            tokio::spawn(self.clone().probe());
+        }
+        contact.checked_at + PROBE_INTERVAL
+    }
+
+    /// A refusal counts as a response, because statements then fail at once by themselves.
+    async fn probe(self) {
+        let started = Instant::now();
+        drop(timeout(CONNECT_MAX, self.open()).await);
+        let mut contact = self.contact.lock();
+        if started.elapsed() < CONNECT_MAX {
+            contact.responded_at = Instant::now();
+        }
+        contact.is_silent = contact.responded_at < started;
     }
 
     async fn open(&self) -> Result<(Client, JoinHandle<()>), Error> {
@@ -165,9 +200,9 @@ mod tests {
         let mut stalled = Box::pin(failover.monitor(pending::<Result<(), Error>>()));
         let mut count = 0;
         for _ in 0..18 {
-            let before = *failover.checked_at.lock();
+            let before = failover.contact.lock().checked_at;
             timeout(Duration::from_millis(300), &mut stalled).await.unwrap_err();
-            count += usize::from(*failover.checked_at.lock() != before);
+            count += usize::from(failover.contact.lock().checked_at != before);
             if others_respond {
                 failover.monitor(ready(Ok(()))).await.unwrap();
             }
@@ -181,5 +216,27 @@ mod tests {
         assert_eq!(probes(known, false).await, 5);
         assert_eq!(probes(known, true).await, 0);
         assert_eq!(probes(None, false).await, 0);
+    }
+
+    #[tokio::test]
+    async fn a_server_is_silent_from_a_probe_that_times_out_until_it_responds() {
+        // The kernel accepts connections for it, as for a frozen process.
+        let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("host=127.0.0.1 port={} user=u", server.local_addr().unwrap().port());
+        let failover = Failover::new(Connector::new(&url.into()).unwrap());
+        let other_responds = async { failover.monitor(ready(Ok(()))).await.unwrap() };
+        tokio::join!(biased; failover.clone().probe(), other_responds);
+        assert!(!failover.is_silent());
+
+        failover.clone().probe().await;
+        assert!(failover.is_silent());
+
+        drop(server);
+        let recovers = async {
+            while failover.is_silent() {
+                sleep(Duration::from_millis(10)).await;
+            }
+        };
+        timeout(Duration::from_secs(30), recovers).await.unwrap();
     }
 }

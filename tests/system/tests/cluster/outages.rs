@@ -2,19 +2,23 @@
 use crate::{
     limits::NO_CPU_LIMIT,
     operator::keystone,
+    postgres::freeze,
+    reconnect::{encoder, expect_frames, player},
     support::{PATIENCE, Up, eventually, small_source},
 };
 use proto::{StreamId, api::NewStream, session::Role};
 use reqwest::Method;
 use serde_json::{Value, json};
 use supervisor::{api::Api, config::Media};
-use tokio::process::Command;
+use tokio::process::{Child, Command};
 use trials::{
     media::{self, MediaError, PublishOptions},
     trial,
 };
 
 const CONTROLS: [&str; 2] = ["control-0", "control-1"];
+/// The grey level that marks an encoder's frames.
+const LEVEL: u8 = 120;
 
 /// A stream, and a key or token for it.
 struct Encoder {
@@ -43,6 +47,27 @@ impl Encoder {
             Err(MediaError::Refused { status, .. }) => status,
             Err(error) => panic!("{error}"),
         }
+    }
+
+    /// Publishes by RTMP, and tries again after each refusal. Returns the encoder, and a player that has watched it for over 5 s.
+    async fn on_air(&self, up: &Up) -> (Child, [Child; 1]) {
+        let url = format!("{}?token={}", up.rtmp(0, &self.stream), self.credential);
+        let placement = format!("EXISTS {}", proto::keys::placement(&self.stream));
+        let mut process = encoder(&url, LEVEL);
+        eventually("the encoder gets in", async || {
+            if process.try_wait().unwrap().is_some() {
+                let refused = std::mem::replace(&mut process, encoder(&url, LEVEL)).wait_with_output().await.unwrap();
+                let reason = String::from_utf8_lossy(&refused.stderr);
+                assert!(reason.contains("dependency-unavailable"), "{reason}");
+            }
+            (redis(up, &placement).await == "1").then_some(())
+        })
+        .await;
+        let mut players = [player(&up.rtmp(1, &self.stream))];
+        for _ in 0..6 {
+            expect_frames(&mut players, LEVEL).await;
+        }
+        (process, players)
     }
 
     async fn rotate_key(&self, up: &Up) {
@@ -113,6 +138,34 @@ async fn a_valid_key_gets_in_without_postgres_or_control_api_and_no_other() {
     let has_redis = async || crate::support::metric(port, "keystone_edge_redis_up").await == 1;
     eventually("the edge has Redis again", async || has_redis().await.then_some(())).await;
     assert_eq!([unseen.status(&up).await, by_token.status(&up).await], [503, 503]);
+    drop(up.cluster.stop().await);
+}
+
+#[tokio::test]
+async fn an_encoder_that_gets_in_during_an_outage_stays_after_it() {
+    let mut up = Up::launch(Media::Builtin, &[NO_CPU_LIMIT], |options| options).await;
+    let postgres = up.cluster.plan().postgres.clone();
+    let scan = proto::keys::lease("placements");
+    for (stopped, is_frozen) in [(&[][..], true), (&["postgres"], false), (&CONTROLS, false)] {
+        let valid = Encoder::of(&up.user).await;
+        let frozen = if is_frozen { freeze(&postgres, up.cluster.children()).await } else { Vec::new() };
+        for name in stopped {
+            up.cluster.children().stop_one(name).await.unwrap();
+        }
+        let (mut process, mut players) = valid.on_air(&up).await;
+        drop(frozen);
+        for name in stopped {
+            up.cluster.children().start_again(name).await.unwrap();
+        }
+        up.live(&valid.stream).await;
+        eventually("placements are compared", async || {
+            (redis(&up, &format!("EXISTS {scan}")).await == "1").then_some(())
+        })
+        .await;
+        assert!(crate::rtmp::play_frames(&up.rtmp(1, &valid.stream), 50).await.status.success());
+        expect_frames(&mut players, LEVEL).await;
+        assert!(process.try_wait().unwrap().is_none(), "without {stopped:?}, or frozen: {is_frozen}");
+    }
     drop(up.cluster.stop().await);
 }
 

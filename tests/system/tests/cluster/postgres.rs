@@ -117,12 +117,27 @@ async fn watch_frames(viewer: &SessionHandle, count: u64) {
 }
 
 /// A stopped process, which continues when this is dropped.
-struct Frozen(Pid);
+pub(crate) struct Frozen(Pid);
 
 impl Drop for Frozen {
     fn drop(&mut self) {
         kill_process(self.0, Signal::CONT).ok();
     }
+}
+
+/// Stops a server and all its backends.
+pub(crate) async fn freeze(server: &Postgres, supervisor: &Supervisor) -> Vec<Frozen> {
+    let stop = |pid| {
+        let pid = Pid::from_raw(pid).unwrap();
+        kill_process(pid, Signal::STOP).unwrap();
+        Frozen(pid)
+    };
+    let client = connect(&server.url("postgres")).await.unwrap();
+    let (_, postmaster) = supervisor.running().into_iter().find(|(name, _)| *name == "postgres").unwrap();
+    let mut frozen = vec![stop(postmaster.cast_signed())];
+    let backends = client.query("SELECT pid FROM pg_stat_activity", &[]).await.unwrap();
+    frozen.extend(backends.iter().map(|backend| stop(backend.get(0))));
+    frozen
 }
 
 struct Servers {
@@ -200,18 +215,7 @@ impl Servers {
             std::fs::write(&signal, "").and_then(|()| self.primary.user.own(&signal)).unwrap();
             return self.supervisor.start_again("postgres").await.unwrap();
         }
-        let client = connect(&self.primary.url("postgres")).await.unwrap();
-        let (_, postmaster) = self.supervisor.running().into_iter().find(|(name, _)| *name == "postgres").unwrap();
-        self.freeze(postmaster.cast_signed());
-        for backend in client.query("SELECT pid FROM pg_stat_activity", &[]).await.unwrap() {
-            self.freeze(backend.get(0));
-        }
-    }
-
-    fn freeze(&mut self, pid: i32) {
-        let pid = Pid::from_raw(pid).unwrap();
-        kill_process(pid, Signal::STOP).unwrap();
-        self.frozen.push(Frozen(pid));
+        self.frozen = freeze(&self.primary, &self.supervisor).await;
     }
 
     async fn promote(&self) {
