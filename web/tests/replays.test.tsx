@@ -46,7 +46,7 @@ test("a trim that starts after a break is relative to its recording", async () =
   answer(`${LIST}/${first.id}/parts`, { items: [first, second] });
   answer(`GET /live/hall/${second.id}/cut.json`, { from_ms: 5_000, to_ms: 60_000, exact: true });
   answer(PUBLISH, {});
-  await visit(`/watch/hall/${first.id}`);
+  await visit(`/watch/hall?replay=${first.id}`);
   await fill("Starts at", "1:05");
   await press("Publish replay");
   await waitFor(() => expect(sent(PUBLISH)[0]?.body).toMatchObject({ recording: second.id, from_ms: 5_000 }));
