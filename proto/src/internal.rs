@@ -32,11 +32,13 @@ use crate::{
 };
 use data_encoding::HEXLOWER;
 use serde::{Deserialize, Serialize};
-use std::net::IpAddr;
+use std::{net::IpAddr, time::Duration};
 use uuid::Uuid;
 
 /// How long a reservation lasts before a hook must have confirmed it, in seconds.
 pub const RESERVATION_SECONDS: u64 = 10;
+/// How long an edge waits for a reservation. control-api may observe an idle publisher for 2 s before it allows a takeover.
+pub const RESERVE_MAX: Duration = Duration::from_millis(2_800);
 /// Lifetime of an internal bearer token. An edge creates a new one for every request.
 pub const BEARER_SECONDS: u64 = 60;
 /// `POST {MOVE_PATH}/{session}` asks an edge to push that publisher's stream to another node.

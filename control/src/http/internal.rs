@@ -28,17 +28,15 @@ use proto::{
     NodeId, SessionId, StreamId,
     access::StreamAccess,
     internal::{
-        Credential, PROPOSED_NODES_MAX, ReleaseRequest, Reservation, ReserveRequest, RouteAnswer, SESSIONS_BATCH_MAX,
-        SessionAnswer, SessionsAnswer, SessionsRequest, VerifyKeyRequest, VerifyRequest, VerifyTokenRequest,
+        Credential, PROPOSED_NODES_MAX, RESERVE_MAX, ReleaseRequest, Reservation, ReserveRequest, RouteAnswer,
+        SESSIONS_BATCH_MAX, SessionAnswer, SessionsAnswer, SessionsRequest, VerifyKeyRequest, VerifyRequest,
+        VerifyTokenRequest,
     },
     journal::{BATCH_MAX, JournalRequest},
     node::{LookRequest, NodeReport},
 };
 use serde::Deserialize;
-use std::time::{Duration, Instant};
-
-/// How long an edge waits for a reservation. A later one would only block the encoder's next attempt.
-const EDGE_PATIENCE: Duration = Duration::from_millis(2_800);
+use std::time::Instant;
 
 /// `POST /internal/v1/claims`: reserves a stream on the first eligible proposed node or, if there is none, on one that control-api chooses.
 pub async fn reserve(
@@ -58,7 +56,8 @@ pub async fn reserve(
     }
     let started = Instant::now();
     quotas.check_publish(&asked.stream).await?;
-    if started.elapsed() >= EDGE_PATIENCE {
+    // The edge has given up, and a reservation would only block the encoder's next attempt.
+    if started.elapsed() >= RESERVE_MAX {
         return Err(StoreError::Unavailable("the check of quotas outlasted the edge's request".into()).into());
     }
     let mut reserved = claims.reserve(&asked).await;

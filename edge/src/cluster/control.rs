@@ -20,9 +20,9 @@ use proto::{
     api::HealthReport,
     fleet::{KeyCache, Placement},
     internal::{
-        EndedSession, NodeFailure, OutputWork, OutputsRequest, RecordingsRequest, RecordingsResponse, ReleaseRequest,
-        Reservation, ReserveRequest, RouteAnswer, SessionAnswer, SessionsAnswer, SessionsRequest, SilenceReport,
-        StandbyAnswer, StandbyRequest, TranscodingPolicy, TranscodingRequest, VerifyKeyRequest,
+        EndedSession, NodeFailure, OutputWork, OutputsRequest, RESERVE_MAX, RecordingsRequest, RecordingsResponse,
+        ReleaseRequest, Reservation, ReserveRequest, RouteAnswer, SessionAnswer, SessionsAnswer, SessionsRequest,
+        SilenceReport, StandbyAnswer, StandbyRequest, TranscodingPolicy, TranscodingRequest, VerifyKeyRequest,
     },
     journal::JournalRequest,
     node::NodeReport,
@@ -46,8 +46,6 @@ const POOL_IDLE_TIMEOUT: Duration = Duration::from_secs(4);
 const LOOKUP_MAX: Duration = Duration::from_secs(1);
 /// Timeout of a lookup at one control-api, before the next is tried.
 const LOOKUP_TRY_MAX: Duration = Duration::from_millis(500);
-/// The reservation timeout. control-api may observe an idle publisher for 2 s before it allows a takeover.
-const RESERVE_MAX: Duration = Duration::from_millis(2_800);
 /// Timeout for storing a batch of journal entries.
 const JOURNAL_MAX: Duration = Duration::from_secs(5);
 /// Timeout for reporting a batch of sessions, usage or health.

@@ -135,14 +135,18 @@ impl<P: Ports> Kicks<P> {
         }
     }
 
+    /// A stream's publishers at a node. Empty if the node does not answer.
+    pub(crate) async fn publishers(&self, stream: &StreamId, node: &NodeId, service: &ServiceId) -> Vec<Client> {
+        let clients = self.ports.clients(node, service).await;
+        let clients = clients.inspect_err(|error| tracing::debug!(%node, %error, "cannot list a node's clients"));
+        let url = format!("/live/{stream}");
+        clients.into_iter().flatten().filter(|client| client.publish && client.url == url).collect()
+    }
+
     /// Finds a publisher that the node has kept although it dropped that publisher's request: a new one, or an
     /// older one that has never sent anything.
     pub async fn find_leftover(&self, stream: &StreamId, node: &NodeId, service: &ServiceId) -> Option<ConnectionId> {
-        let clients = self.ports.clients(node, service).await;
-        let clients =
-            clients.inspect_err(|error| tracing::debug!(%node, %error, "cannot list a node's clients")).ok()?;
-        let url = format!("/live/{stream}");
-        let mut publishers = clients.into_iter().filter(|client| client.publish && client.url == url);
+        let mut publishers = self.publishers(stream, node, service).await.into_iter();
         let is_leftover = |client: &Client| client.alive <= LEFTOVER_SECONDS_MAX || client.recv_bytes == 0;
         let client = ClientId::parse(&publishers.find(is_leftover)?.id).ok()?;
         Some(ConnectionId { node: node.clone(), service: service.clone(), client })

@@ -18,7 +18,7 @@ use crate::{
     Failure,
     claims::{degraded::home, ports::ClaimStore as _, service::StreamEnd},
 };
-use proto::{StreamId, fleet::Placement, session::EndReason, srs::api::Client};
+use proto::{StreamId, fleet::Placement, session::EndReason};
 use std::{
     collections::HashMap,
     sync::atomic::{AtomicBool, AtomicU64, Ordering},
@@ -147,7 +147,9 @@ impl<P: ReconcilePorts> Reconciler<P> {
             // A publisher that failed over keeps its session under a higher epoch; its new placement is about to be written.
             Some(held) => held.epoch <= placement.epoch || held.session == placement.session,
             // Its claim may be in another process's journal. A publisher whose claim never comes is kicked, and then its placement goes.
-            None => self.has_publisher(&placement).await,
+            None => {
+                !self.claims.kicks.publishers(&placement.stream, &placement.node, &placement.service).await.is_empty()
+            }
         };
         if is_needed {
             return Ok(());
@@ -158,12 +160,6 @@ impl<P: ReconcilePorts> Reconciler<P> {
         self.claims.announce_stream_end(&end, EndReason::ClientLeft).await;
         self.ports.count_claims("placement_removed", 1);
         Ok(())
-    }
-
-    async fn has_publisher(&self, placement: &Placement) -> bool {
-        let publishes =
-            |client: &Client| client.publish && client.url.strip_prefix("/live/") == Some(placement.stream.as_str());
-        self.ports.clients(&placement.node, &placement.service).await.is_ok_and(|clients| clients.iter().any(publishes))
     }
 }
 
